@@ -25,6 +25,7 @@ export function calledServiceOfPeer(
     address,
     port,
     selector: address === clusterIp ? (selector ?? {}) : undefined,
+    ports: service?.ports,
     ...(isShadowedPort(service?.ports ?? [], port) && { isShadowed: true }),
   }
 }

@@ -25,9 +25,11 @@ export type CalledService = {
   readonly selector?: Labels | undefined
   /** Set if an earlier port of the Service has the same target port. */
   readonly isShadowed?: boolean
+  /** All ports of the Service, if they are known. */
+  readonly ports?: readonly PortMapping[] | undefined
 }
 
-type PortMapping = { readonly port: number; readonly protocol: string; readonly targetPort: number | string }
+export type PortMapping = { readonly port: number; readonly protocol: string; readonly targetPort: number | string }
 
 export function isShadowedPort(ports: readonly PortMapping[], called: number): boolean {
   const own = ports.find(({ port }) => port === called)

@@ -81,6 +81,7 @@ export function calledServiceOf(
     address,
     port: called,
     selector: service.selector ?? {},
+    ports: own,
     ...(isShadowedPort(own, called) && { isShadowed: true }),
   }
 }

@@ -34,7 +34,7 @@ export function hopsOf(policyIndex: PolicyIndex, connection: HopConnection): Rea
     return {
       egress: {
         ends: { ...ends, peer: { ...peer, ports: target.ports } },
-        at: { ...called, selectorPort: via.isShadowed ? 0 : at.port },
+        at: { ...called, selectorPort: via.isShadowed ? 0 : at.port, servicePorts: via.ports },
       },
       ingress,
     }

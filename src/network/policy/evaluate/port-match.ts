@@ -9,23 +9,46 @@ export function rulesAtPort(directionRules: DirectionRules, at: ProtocolAndPort)
 }
 
 function ruleAt(directionRules: DirectionRules, matched: MatchedRule, at: ProtocolAndPort): RuleAtPort | undefined {
-  if (at.selectorPort !== undefined) {
-    const { selectorPort, ...called } = at
-    const having = (isSelector: boolean, port: number): RuleAtPort | undefined => {
-      const peers = matched.peers.filter(({ kind }) => (kind === 'pods') === isSelector)
-      const isMatch = peers.length > 0 || (matched.peers.length === 0 && !isSelector)
-      const portNames = isSelector ? directionRules.portNames : []
-      return isMatch ? ruleAt({ ...directionRules, portNames }, { ...matched, peers }, { ...called, port }) : undefined
-    }
-    return having(true, selectorPort) ?? having(false, at.port)
-  }
+  const { portNames } = directionRules
+  if (at.selectorPort === undefined) return withPorts(matched, at, (port) => matchesPort(port, at, portNames))
+  const selectors = matched.peers.filter(({ kind }) => kind === 'pods')
+  const others = matched.peers.filter(({ kind }) => kind !== 'pods')
+  const bySelector =
+    selectors.length === 0
+      ? undefined
+      : withPorts({ ...matched, peers: selectors }, at, (port) => reachesClusterIp(port, at, portNames))
+  if (bySelector !== undefined || (others.length === 0 && selectors.length > 0)) return bySelector
+  return withPorts({ ...matched, peers: others }, at, (port) => matchesPort(port, at, []))
+}
+
+function withPorts(
+  matched: MatchedRule,
+  at: ProtocolAndPort,
+  matches: (port: PortMatch) => boolean,
+): RuleAtPort | undefined {
   const { ports, notPorts } = matched.rule
-  if (notPorts?.some((port) => matchesPort(port, at, directionRules.portNames))) return undefined
+  if (notPorts?.some(matches)) return undefined
   if (ports === 'any') return { ...matched, ports: [] }
-  const held = ports.filter((port) => matchesPort(port, at, directionRules.portNames))
+  const held = ports.filter(matches)
   if (held.length === 0) return undefined
   const isCertain = matched.isCertain && held.some((port) => matchesCode(port, at) === true)
   return { ...matched, ports: held, isCertain }
+}
+
+/**
+ * True if the port of a rule with a pod selector admits the call to a ClusterIP.
+ * AWS looks up the rule's `port` among the target ports of the Service, and copies `endPort` as it is
+ * (getMatchingServiceClusterIPs in amazon-network-policy-controller-k8s). A range that begins elsewhere admits nothing.
+ */
+function reachesClusterIp(match: PortMatch, at: ProtocolAndPort, named: readonly NamedPort[]): boolean {
+  const { protocol, port, selectorPort = port, servicePorts = [] } = at
+  const isRange = match.kind === 'range' && match.range.from > 0 && match.range.from < match.range.to
+  if (!isRange || match.range.from === selectorPort) return matchesPort(match, { protocol, port: selectorPort }, named)
+  const { from, to } = match.range
+  const isBehind = (targetPort: number | string): boolean =>
+    targetPort === from || named.some((one) => one.name === targetPort && one.port === from)
+  const first = servicePorts.find((one) => one.protocol === protocol && isBehind(one.targetPort))
+  return first !== undefined && (match.protocol ?? protocol) === protocol && first.port <= port && port <= to
 }
 
 /** Undefined if the ICMP code matters and is not known. An echo request always has code 0. */

@@ -17,7 +17,7 @@ import type {
 import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
 import type { NamedPort } from '#objects/model/pod'
-import type { Endpoint, EndpointClass, Locality, SentRequest } from './endpoint'
+import type { Endpoint, EndpointClass, Locality, PortMapping, SentRequest } from './endpoint'
 import type { PluginView } from './plugin-view'
 import type { Decision, PolicyReason } from './result'
 
@@ -59,6 +59,8 @@ export type ProtocolAndPort = {
   readonly port: number
   /** For a ClusterIP before DNAT: the backend's port, at which a rule with a pod selector matches. */
   readonly selectorPort?: number
+  /** The ports of the Service behind that ClusterIP. */
+  readonly servicePorts?: readonly PortMapping[] | undefined
   /** The ICMP code, if it is known. */
   readonly icmpCode?: number
   /** A fragment without ports, of a datagram whose first fragment was not seen. */
