@@ -39,11 +39,11 @@ export function printBytes(bytes: number): string {
   return `${Number((bytes / 1000 ** power).toPrecision(3))} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`
 }
 
-/** Ends each line with a newline. */
 export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1)
 }
 
+/** Ends each line with a newline. */
 export function printLines(lines: readonly string[]): string {
   return lines.map((line) => `${line}\n`).join('')
 }

@@ -91,7 +91,7 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
     expect([(await series('blocked')).length, (await series('decisions_invalid')).length]).toEqual([1, 1])
   })
 
-  test.each([guarantee, 'deny 12345678 shop/web → data/db:5432'])(
+  test.each([guarantee, 'deny 12345678 shop/web → data/db:5432', 'deny 12345678 shop/web → data/db:5000-6000'])(
     'a rule against "%s" gets an Event and a series',
     async (line) => {
       await apply(carrier('data', line), hotfix)

@@ -1,6 +1,7 @@
 /** Every command reads a repository as `check` does, and names what it cannot read. */
 import { expect, test } from 'vitest'
-import { deployment, statedCluster } from '../support/stated-cluster'
+import { deployment } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const web = deployment('shop/web')
 const policy = (spec: string): string =>

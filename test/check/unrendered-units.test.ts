@@ -1,7 +1,8 @@
 /** A query of a repository in which one unit cannot be rendered, with or without kubectl and Helm. */
 import { expect, test } from 'vitest'
+import { deployment } from '../support/cluster-sketch'
 import { shop } from '../support/stated-cases'
-import { deployment, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 type Files = Readonly<Record<string, string>>
 

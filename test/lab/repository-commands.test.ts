@@ -1,8 +1,8 @@
 /** The commands beside `check` render a repository with the same flags, and in the order of its deployer. */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { flowsOf } from '../support/cluster-sketch'
 import { runWords } from '../support/run-words'
-import { flowsOf } from '../support/stated-cluster'
 import { describeLab } from './describe-lab'
 import { app, chart, check, object, useRenderTools, writeTree } from './repository-fixtures'
 

@@ -1,6 +1,7 @@
 /** `policy review` of a repository alone, which kubectl or helm renders. */
 import { expect, test } from 'vitest'
-import { deployment, statedCluster } from '../support/stated-cluster'
+import { deployment } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 import { describeLab } from './describe-lab'
 import { useRenderTools } from './repository-fixtures'
 

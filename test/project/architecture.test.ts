@@ -92,7 +92,7 @@ test('ARCHITECTURE.md lists every directory of src/policies, and they import in 
 test('the final check is small, and imports only the engines, the flows, the grammar and the types of decisions', () => {
   const own = files.filter(({ path }) => path.startsWith('src/policies/final/'))
   const permitted =
-    /^src\/(?:base\/|objects\/model\/|flows\/|network\/|policies\/(?:final\/|access\/(?:access|access-of|beyond)\.ts|patterns\/pattern\.ts|decisions\/decisions\.ts))/
+    /^src\/(?:base\/|objects\/model\/|flows\/|network\/|policies\/(?:final\/|access\/(?:access|access-(?:line|of|text)|beyond|index-access|overlap|subtract-pods)\.ts|patterns\/pattern\.ts|decisions\/decisions\.ts))/
   const wrong = own.flatMap(importsOf).filter(({ to }) => !permitted.test(to))
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
   expect(own.filter(({ text }) => /^import (?!type )[^']*'#policies\/decisions/m.test(text))).toEqual([])

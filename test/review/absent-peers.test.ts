@@ -1,6 +1,7 @@
 /** The review without a record, if the input lacks the pods or the namespace at one end. */
 import { describe, expect, test } from 'vitest'
-import { deployment, statedCluster } from '../support/stated-cluster'
+import { deployment } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const policy = (spec: string, meta = 'namespace: shop, name: rules'): string =>
   `---\n{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {${meta}}, spec: {${spec}}}\n`

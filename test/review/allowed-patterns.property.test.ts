@@ -12,7 +12,8 @@ import {
   type SketchedEnd,
 } from '../random/random-patterns'
 import { outsideIps, type RawPolicy } from '../random/random-policies'
-import { addressOf, type Call, type ClusterSketch, statedCluster } from '../support/stated-cluster'
+import { addressOf, type Call, type ClusterSketch } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const workloads = ['x', 'y', 'z'].flatMap((namespace) => ['a', 'b', 'c'].map((name) => `${namespace}/${name}`))
 

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { printDecisionFlags } from '#query/review/given-decisions'
+import { type ClusterSketch, deployment } from '../support/cluster-sketch'
 import { call, closed, decisions, policyText, shop } from '../support/stated-cases'
-import { type ClusterSketch, deployment, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 test('a call that staging has learned takes one command in production, and the daily job stays quiet', async () => {
   const learned: ClusterSketch = { ...shop, calls: [...shop.calls, ['shop/web', 'payments/gateway', 8080, [9]]] }

@@ -10,8 +10,9 @@ import { prepareFlows } from '#query/builder/recorded-flows'
 import { reviewPolicy } from '#query/builder/review-policy'
 import { queryAllowRule } from '#query/dependency/allow-rule'
 import { feedFromFiles } from '#sources/object-feed'
+import { flowsOf, objectsOf } from '../support/cluster-sketch'
 import { policy } from '../support/review'
-import { flowsOf, objectsOf, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 const sketch = {
   workloads: ['shop/web', 'shop/api', 'shop/db'],

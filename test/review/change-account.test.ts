@@ -1,9 +1,10 @@
 /** `policy review --base` accounts for every file that differs, and passes only what it has understood. */
 import { cpSync, mkdirSync } from 'node:fs'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { deployment } from '../support/cluster-sketch'
 import { gitOpsChange } from '../support/gitops-change'
 import { copyOfCase } from '../support/review-copy'
-import { deployment, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 const root = 'clusters/prod/root.yaml'
 const app = 'apps/shop/app.yaml'

@@ -2,8 +2,9 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { readSamples, startApiServer } from '../cluster/api-server'
 import { writeConfig } from '../cluster/kubeconfig'
+import { objectsOf } from '../support/cluster-sketch'
 import { cilium } from '../support/deny-cluster'
-import { objectsOf, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 const sketch = {
   workloads: ['shop/web', 'shop/db', 'shop/silent', 'shop/hacked'],

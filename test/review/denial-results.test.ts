@@ -1,6 +1,7 @@
 /** A report says what the files do to a denied connection, and not what the user meant. */
 import { expect, test } from 'vitest'
-import { flowsOf, statedCluster } from '../support/stated-cluster'
+import { flowsOf } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const stats = ['shop/api', '52.1.1.2 stats.example.net', 443] as const
 const sketch = { workloads: ['shop/api'], calls: [['shop/api', '52.1.1.1 cards.example.org', 443], stats] } as const

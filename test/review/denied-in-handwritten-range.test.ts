@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { itemId } from '#policies/decisions/ids'
-import { type ClusterSketch, flowsOf, statedCluster } from '../support/stated-cluster'
+import { type ClusterSketch, flowsOf } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const nodesAndApiServer = `---
 {apiVersion: v1, kind: Node, metadata: {name: b}, status: {addresses: [{type: InternalIP, address: 192.168.7.2}]}}

@@ -1,5 +1,5 @@
 /** A decision is the set that the user chose, whatever the order of the commands. */
-import { cpSync, renameSync } from 'node:fs'
+import { cpSync, renameSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { decisionsCase, ids } from '../support/decisions-cases'
 import { copyOfCase } from '../support/review-copy'
@@ -11,9 +11,23 @@ describe('a denied range of ports', () => {
   test('stays closed for its member when a group is stated later', async () => {
     const shop = decisionsCase('ports')
     await shop.review('--allow', 'usual', '--deny', ids.rangeOfHot, '--allow', ids.rangeOfCold)
-    expect(await shop.review(...group)).toMatchObject({ code: 0 })
+    const stated = await shop.reviewAsText(...group)
+    expect(stated).toMatchObject({ code: 0, out: expect.not.stringContaining('that the record lacks') })
     expect(await shop.can('shop/web', 'shop/hot:50000')).toBe(false)
     expect(await shop.can('shop/web', 'shop/cold:50000')).toBe(true)
+  })
+
+  test('is a question again if its line is deleted under a group, and the listed choice works', async () => {
+    const shop = decisionsCase('ports')
+    await shop.review('--allow', 'usual', '--deny', ids.rangeOfHot, '--allow', ids.rangeOfCold)
+    await shop.review(...group)
+    const file = 'policies/portolan-decisions.txt'
+    shop.write(file, shop.read(file).replace(new RegExp(`^deny +${ids.rangeOfHot} .*\n`, 'm'), ''))
+    const [question] = (await shop.review()).items.filter(({ kind }) => kind === 'denied')
+    expect(question.isUsual).not.toBe(true)
+    const answered = await shop.review(...question.choices.find(({ verb }) => verb === 'allow').args)
+    expect(answered.items.map(({ code }) => code)).not.toContain('connection-denied')
+    expect(await shop.can('shop/web', 'shop/hot:34611')).toBe(true)
   })
 
   test('is closed by the id of its line in the stored access', async () => {
@@ -56,6 +70,24 @@ describe('a denied range of ports', () => {
   })
 })
 
+describe('the copy of the decisions', () => {
+  test.each([
+    ['ports', ids.rangeOfHot, 'shop/web → shop/hot:32768-60999', ['shop/web', 'shop/hot:50000']],
+    ['pool', ids.smallBlock, 'shop/hot → 10.30.0.0/28:443', ['shop/hot', '10.30.0.4:443']],
+    ['visitors', ids.publicClientsOfHot, 'public clients → shop/hot:9200', ['91.8.0.1', 'shop/hot:9200']],
+  ])('has the set of %s, and explain finds an unrecorded connection in it', async (record, id, title, call) => {
+    const shop = decisionsCase(record)
+    await shop.review('--allow', 'usual', '--deny', id)
+    // The broker of 0.12.0 ignores the whole copy if a denial has a list of ports or `*`.
+    const copied = shop.read('policies/zz-shop.default-deny-ingress.networkpolicy.yaml').match(/^ +deny .*/gm)
+    expect(copied.map((line) => line.trim())).toEqual([`deny ${id} ${title}`])
+    const explain = () => shop.run('explain --from ./objects.yaml --from ./policies', ...call)
+    expect((await explain()).out).toMatch(/blocked\s+on\s+purpose/)
+    rmSync(shop.path('policies/portolan-decisions.txt'))
+    expect((await explain()).out).toMatch(/blocked\s+on\s+purpose/)
+  })
+})
+
 describe('a denied block of addresses', () => {
   test.each([
     ['pool', ids.smallBlock, '10.30.0.0/28'],
@@ -84,7 +116,7 @@ describe('a denied block of addresses', () => {
 
     const merged = await shop.review()
     expect(merged.code).toBe(1)
-    const [admitted] = merged.items.filter(({ kind }) => kind === 'connection-admitted')
+    const [admitted] = merged.items.filter(({ code }) => code === 'connection-admitted')
     expect(await shop.review('--remove', admitted.id)).toMatchObject({ code: 0 })
     expect(await shop.can('shop/hot', '10.30.0.20:443')).toBe(false)
   })
@@ -137,6 +169,25 @@ describe('beside a handwritten rule for any address', () => {
     expect(await shop.can('192.168.7.7', 'shop/hot:9200')).toBe(true)
   })
 
+  test('keeping a narrower rule does not accept this one', async () => {
+    const shop = decisionsCase('visitors')
+    await shop.review('--allow', 'usual', '--deny', ids.publicClientsOfHot)
+    shop.write(
+      'policies/office.yaml',
+      shop.read('any-address.yaml').replace('0.0.0.0/0', '61.7.0.0/24').replace('any-address', 'office'),
+    )
+    const admittedIn = ({ items }) => items.filter(({ code }) => code === 'connection-admitted')
+    const [admitted] = admittedIn(await shop.review())
+    await shop.review('--allow', admitted.id)
+    expect(await shop.reviewAsText()).toMatchObject({ code: 0, out: expect.not.stringContaining('as after a merge') })
+
+    cpSync(shop.path('policies'), shop.path('before'), { recursive: true })
+    shop.write('policies/wider.yaml', shop.read('any-address.yaml').replace('0.0.0.0/0', '62.0.0.0/8'))
+    expect(admittedIn(await shop.review())).toHaveLength(1)
+    expect(await shop.review('--base', shop.path('before'))).toMatchObject({ code: 1 })
+    expect(admittedIn(await shop.review('--allow', admitted.id))).toEqual([])
+  })
+
   test('an allowed call gets its own rule at both ends', async () => {
     const shop = decisionsCase('base')
     shop.write('policies/any-address.yaml', shop.read('any-address.yaml'))
@@ -154,6 +205,14 @@ describe('after its namespace is gone', () => {
     expect(await copy.review(review, '--remove', 'mill/line=grain')).toMatchObject({
       err: expect.not.stringContaining('-A'),
     })
-    expect(copy.read('policies/mill/portolan-decisions.txt')).not.toContain('mill/line=grain')
+    expect(copy.has('policies/mill/portolan-decisions.txt')).toBe(false)
+  })
+
+  test('a pattern can be removed', async () => {
+    const copy = copyOfCase('gone-namespace')
+    const pattern = 'mill/stone -> mill/sieve:8080'
+    copy.write('policies/mill/portolan-decisions.txt', `allow ${pattern}\n`)
+    expect((await copy.review(review, '--remove', pattern)).code).not.toBe(2)
+    expect(copy.has('policies/mill/portolan-decisions.txt')).toBe(false)
   })
 })

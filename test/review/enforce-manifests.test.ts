@@ -1,7 +1,7 @@
 /** `policy review --enforce` without a record, and with only manifests as its input. */
 import { expect, test } from 'vitest'
+import { deployment } from '../support/cluster-sketch'
 import { calico, denyCluster } from '../support/deny-cluster'
-import { deployment } from '../support/stated-cluster'
 
 const admit = (namespace: string, port: number): string =>
   `{from: [{namespaceSelector: {matchLabels: {team: ${namespace}}}}], ports: [{port: ${port}}]}`

@@ -16,8 +16,8 @@ import { parsePattern } from '#policies/patterns/parse-pattern'
 import { printDenyFiles } from '#policies/plans/write-deny-policies'
 import { type DenyEnd, type DenyingRule, type DenyPort, denyingRulesOf, inNetworks } from '../policy/deny-evaluator'
 import { fuzzFactor, type Random, randomOf, seedOfRun } from '../random/random'
+import { objectsOf } from '../support/cluster-sketch'
 import { allowAll } from '../support/deny-cluster'
-import { objectsOf } from '../support/stated-cluster'
 
 const namespaces = ['dev-a', 'dev-b', 'shop']
 const dnsPod: DenyEnd = { namespace: 'kube-system', labels: { 'k8s-app': 'kube-dns' } }

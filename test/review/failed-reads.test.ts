@@ -5,8 +5,9 @@ import type { AddressInfo } from 'node:net'
 import { loadAll } from 'js-yaml'
 import { expect, onTestFinished, test } from 'vitest'
 import { openPolicies } from '#sources/policies/open-policies'
+import { flowsOf, objectsOf } from '../support/cluster-sketch'
 import { policy } from '../support/review'
-import { flowsOf, objectsOf, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 const sketch = { workloads: ['shop/web', 'shop/db'], calls: [['shop/web', 'shop/db', 8080]] } as const
 const objects = { isLive: true, items: loadAll(objectsOf(sketch)).filter(Boolean), gaps: [] }

@@ -1,6 +1,7 @@
 /** What the terminal shows of a review without a record, and of a change. */
 import { describe, expect, test } from 'vitest'
-import { deployment, statedCluster } from '../support/stated-cluster'
+import { deployment } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const policy = (name: string, spec: string, type = 'networking.k8s.io/v1, kind: NetworkPolicy'): string =>
   `---\n{apiVersion: ${type}, metadata: {namespace: shop, name: ${name}}, spec: {${spec}}}\n`

@@ -1,7 +1,8 @@
 import { cpSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { deployment } from '../support/cluster-sketch'
 import { decisions, guarded, market, never, reporting } from '../support/stated-cases'
-import { deployment, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 test('a guarantee is a line of the decisions, and holds in a closed cluster', async () => {
   const { review, read } = await guarded()

@@ -1,7 +1,8 @@
 /** The review of files that a person has edited beside those of Portolan. */
 import { expect, test } from 'vitest'
+import { deployment, objectsOf } from '../support/cluster-sketch'
 import { policy } from '../support/review'
-import { deployment, objectsOf, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 const shop = {
   workloads: ['shop/web', 'shop/db', 'shop/mail'],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { deployment } from '../support/cluster-sketch'
 import { guarded, never, reporting } from '../support/stated-cases'
-import { deployment } from '../support/stated-cluster'
 
 /** The base lets the pods of `dev` with one of two names reach the database. */
 async function violated() {

@@ -1,7 +1,7 @@
 /** `policy isolate`, and the review of a cluster in which a workload is isolated. */
 import { describe, expect, test } from 'vitest'
+import { deployment, flowsOf } from '../support/cluster-sketch'
 import { allowAll, calico, cilium, denyCluster, denySketch, kubeRouter, pluginsByKind } from '../support/deny-cluster'
-import { deployment, flowsOf } from '../support/stated-cluster'
 
 const oneLine = (text: string): string => text.replaceAll(/\s+/g, ' ')
 

@@ -2,7 +2,8 @@
 import { readdirSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { accessCase, titlesOf } from '../support/access-cases'
-import { type Call, statedCluster } from '../support/stated-cluster'
+import type { Call } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const decisions = 'portolan-decisions.txt'
 const [mailToDb, webToDb] = ['039d4032', '7197ffa5']

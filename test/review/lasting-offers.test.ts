@@ -1,8 +1,9 @@
 /** A rule for single addresses is offered a lasting one before the first outage, and an unused rule says why it is unused. */
 import { describe, expect, test } from 'vitest'
+import type { Call } from '../support/cluster-sketch'
 import { openRecording } from '../support/recorded-cases'
 import { copyOfCase } from '../support/review-copy'
-import { type Call, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 function openLasting(name: string, namespace: string) {
   const recording = openRecording(`lasting/${name}`, namespace)

@@ -1,6 +1,7 @@
 /** What the review and a pull request say when an earlier decision or its rule changes. */
 import { expect, test } from 'vitest'
-import { type Call, deployment, statedCluster } from '../support/stated-cluster'
+import { type Call, deployment } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const workloads = ['shop/web', 'shop/api']
 const inside: Call = ['shop/web', 'shop/api', 8080]

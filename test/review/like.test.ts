@@ -12,8 +12,9 @@ import {
   usual,
   workloads,
 } from '../support/after-staging'
+import type { Call } from '../support/cluster-sketch'
 import { cilium } from '../support/deny-cluster'
-import { type Call, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 function proposalOf({ questions }, wanted: string): string[] {
   const { verb, id } = questions.find(({ topic }) => topic === wanted).choices.find(({ isSuggested }) => isSuggested)

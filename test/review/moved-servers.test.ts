@@ -1,6 +1,7 @@
 /** A server that moves, where the evidence is outside the client's own recent flows. */
 import { expect, test } from 'vitest'
-import { type Call, deployment, statedCluster } from '../support/stated-cluster'
+import { type Call, deployment } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const workloads = ['shop/api', 'billing/ledger']
 const before = [1, 2, 3, 4, 5, 6]

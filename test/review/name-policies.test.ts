@@ -2,7 +2,8 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { type Call, statedCluster } from '../support/stated-cluster'
+import type { Call } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const node = (name: string, labels: string, version: string) => `---
 {apiVersion: v1, kind: Node, metadata: {name: ${name}, labels: {${labels}}}, status: {nodeInfo: {kubeletVersion: ${version}}, addresses: [{type: InternalIP, address: 192.168.7.1}]}}

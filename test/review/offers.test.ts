@@ -1,6 +1,7 @@
 /** An id stands for what its choice admitted when it was printed. */
 import { expect, test } from 'vitest'
-import { type Call, statedCluster } from '../support/stated-cluster'
+import type { Call } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const workloads = ['shop/web', 'shop/db']
 const usual: Call = ['shop/web', 'shop/db', 8080]

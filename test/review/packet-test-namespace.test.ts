@@ -1,7 +1,8 @@
 /** The namespace of `policy verify` is no part of a review, unless a flow shows that something else uses it. */
 import { expect, test } from 'vitest'
 import { renderTestPolicies } from '#sources/verify/test-objects'
-import { type Call, statedCluster } from '../support/stated-cluster'
+import type { Call } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const workloads = ['shop/web', 'shop/api', 'portolan-verify-x7k2p/test']
 const usual: Call = ['shop/web', 'shop/api', 8080]

@@ -1,7 +1,7 @@
 import { readdirSync, rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { deployment } from '../support/cluster-sketch'
 import { call, closed, decisions } from '../support/stated-cases'
-import { deployment } from '../support/stated-cluster'
 
 test('a change that removes the workload of a pattern is advised to remove the pattern', async () => {
   const { review, write, read, path, copyPolicies } = await closed()

@@ -1,8 +1,9 @@
 /** Encodings, names and paths as Windows and macOS allow them. test/lab/systems compares the systems. */
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { deployment } from '../support/cluster-sketch'
 import { shop } from '../support/stated-cases'
-import { deployment, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 const policy = `apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -1,8 +1,9 @@
 /** A user who takes every proposal gets rules that outlast a move of their servers, and few connections that wait. */
 import { describe, expect, test } from 'vitest'
+import { type Call, deployment } from '../support/cluster-sketch'
 import { eks } from '../support/deny-cluster'
 import { openRecording } from '../support/recorded-cases'
-import { type Call, deployment, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 const proposalsOf = ({ questions }) =>
   questions.flatMap(({ choices }) => choices.find(({ isSuggested }) => isSuggested)?.args ?? [])

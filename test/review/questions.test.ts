@@ -1,8 +1,9 @@
 /** The review asks a few questions, and its proposals keep what works. */
 import { expect, test } from 'vitest'
+import { type Call, deployment } from '../support/cluster-sketch'
 import { readTree } from '../support/read-tree'
 import { copyOfCase } from '../support/review-copy'
-import { type Call, deployment, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 const workloads = ['shop/web', 'shop/api', 'shop/db', 'reports/viewer', 'reports/store']
 const usual: Call[] = [

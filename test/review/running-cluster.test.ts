@@ -1,7 +1,8 @@
 /** The review of a short record of a cluster that was already running: open connections, cached names, and a second record. */
 import { readdirSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { type ClusterSketch, deployment, flowsOf, objectsOf, statedCluster } from '../support/stated-cluster'
+import { type ClusterSketch, deployment, flowsOf, objectsOf } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const flat = (text: string): string => text.replace(/\s+/g, ' ')
 const workloads = ['shop/web', 'shop/api', 'shop/db']

@@ -1,6 +1,7 @@
 /** An item says what else the selector of its rule admits, and is then not usual. */
 import { expect, test } from 'vitest'
-import { type ClusterSketch, flowsOf, statedCluster } from '../support/stated-cluster'
+import { type ClusterSketch, flowsOf } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 type Client = { readonly kind: string; readonly name: string; readonly labels: object; readonly days: number[] }
 

@@ -1,6 +1,7 @@
 /** A namespace without recent flows has one status under `-A` and `-n`, and a way to READY. */
 import { expect, test } from 'vitest'
-import { type ClusterSketch, flowsOf, statedCluster } from '../support/stated-cluster'
+import { type ClusterSketch, flowsOf } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const shop = { workloads: ['shop/web', 'shop/db'], calls: [['shop/web', 'shop/db', 8080]] } as const
 const objects = '---\n{apiVersion: v1, kind: Namespace, metadata: {name: lab}}\n'

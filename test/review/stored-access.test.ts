@@ -3,7 +3,8 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { accessCase, titlesOf } from '../support/access-cases'
-import { type ClusterSketch, statedCluster } from '../support/stated-cluster'
+import type { ClusterSketch } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const sketch: ClusterSketch = {
   workloads: ['shop/web', 'shop/api', 'shop/db', 'shop/mail'],

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { deployment, statedCluster } from '../support/stated-cluster'
+import { deployment } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const workloads = `${deployment('shop/api')}
 ${deployment('shop/web').replace('image: x', "image: x, env: [{name: API_URL, value: 'http://api.shop:8080'}]")}---

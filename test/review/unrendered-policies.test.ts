@@ -1,8 +1,9 @@
 /** Policies that are in the repository, and that the review cannot render. */
 import { mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { deployment } from '../support/cluster-sketch'
 import { policyText, shop } from '../support/stated-cases'
-import { deployment, statedCluster } from '../support/stated-cluster'
+import { statedCluster } from '../support/stated-cluster'
 
 const policyIn = (namespace: string): string => `apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

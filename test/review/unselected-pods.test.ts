@@ -1,6 +1,7 @@
 /** The template of a workload does not stand for a running pod that has other labels. */
 import { describe, expect, test } from 'vitest'
-import { type ClusterSketch, flowsOf, objectsOf, statedCluster } from '../support/stated-cluster'
+import { type ClusterSketch, flowsOf, objectsOf } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const sketch: ClusterSketch = {
   workloads: ['stream/clicks', 'stream/kafka'],

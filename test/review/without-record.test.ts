@@ -1,7 +1,8 @@
 /** `policy review` and `--base` with neither flows nor a broker. */
 import { readdirSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { deployment, statedCluster } from '../support/stated-cluster'
+import { deployment } from '../support/cluster-sketch'
+import { statedCluster } from '../support/stated-cluster'
 
 const policy = (name: string, spec: string): string =>
   `---\napiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {namespace: shop, name: ${name}}\nspec: {${spec}}\n`

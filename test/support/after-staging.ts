@@ -1,7 +1,8 @@
 /** A shop whose staging cluster has been closed, and whose production cluster is reviewed with `--like`. */
 import { readdirSync, rmSync } from 'node:fs'
 import { expect } from 'vitest'
-import { type Call, statedCluster } from './stated-cluster'
+import type { Call } from './cluster-sketch'
+import { statedCluster } from './stated-cluster'
 
 export const workloads = ['shop/web', 'shop/api', 'shop/db', 'shop/cache', 'pay/gateway']
 export const late = [8, 9]

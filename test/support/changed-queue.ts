@@ -1,5 +1,6 @@
 /** A change to the policies of shop/queue, which has a Service with two ports and no declared client. */
-import { deployment, statedCluster } from './stated-cluster'
+import { deployment } from './cluster-sketch'
+import { statedCluster } from './stated-cluster'
 
 const workloads = `${deployment('shop/web')}---
 {apiVersion: apps/v1, kind: Deployment, metadata: {namespace: shop, name: queue}, spec: {selector: {matchLabels: {app: queue}}, template: {metadata: {labels: {app: queue}}, spec: {containers: [{name: c, image: x, ports: [{containerPort: 8080}, {name: metrics, containerPort: 9090}]}]}}}}

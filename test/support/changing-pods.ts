@@ -1,5 +1,6 @@
 /** Two weeks of a namespace in which a scheduler or an operator starts pods that call `jobs/store`, or another server. */
-import { addressOf, type ClusterSketch, objectsOf, statedCluster } from './stated-cluster'
+import { addressOf, type ClusterSketch, objectsOf } from './cluster-sketch'
+import { statedCluster } from './stated-cluster'
 
 export type ChangingPod = {
   readonly name: string

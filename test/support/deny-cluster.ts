@@ -1,7 +1,8 @@
 /** A small open cluster under a network plugin of the test's choice, for `--enforce` and `policy isolate`. */
 import { readdirSync } from 'node:fs'
 import { loadAll } from 'js-yaml'
-import { type ClusterSketch, statedCluster } from './stated-cluster'
+import type { ClusterSketch } from './cluster-sketch'
+import { statedCluster } from './stated-cluster'
 
 function agent(name: string, image: string, args: readonly string[] = [], containerName = name): string {
   const container = JSON.stringify({ name: containerName, image, args })

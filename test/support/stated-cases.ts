@@ -1,6 +1,7 @@
 /** Two closed clusters for the tests of patterns: one with a guarantee, and one without. */
 import { readdirSync, readFileSync } from 'node:fs'
-import { type ClusterSketch, statedCluster } from './stated-cluster'
+import type { ClusterSketch } from './cluster-sketch'
+import { statedCluster } from './stated-cluster'
 
 export const market: ClusterSketch = {
   workloads: ['dev/tool', 'dev/cache', 'payments/api', 'payments/db', 'shop/web'],

@@ -10,15 +10,16 @@ import { classifyAddress } from '#flows/address'
 import { endsOfGroups, outsideClients, patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { exceptionsTo, patternsWith, type Stating } from '#policies/decisions/stated-patterns'
 import { carriedPortsOf } from '#policies/needs/carried-ports'
-import type { GroupCall } from '#policies/needs/need'
+import type { GroupCall, Need } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
 import { isWithinPattern, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { intersectPorts, portsOfPattern } from '#policies/patterns/port-sets'
 
-export function isForbiddenToGroup(stating: Stating, call: GroupCall): boolean {
+/** With `alone`, the rule is for that one connection, and not for the range of the call. */
+export function isForbiddenToGroup(stating: Stating, call: GroupCall, alone?: Need): boolean {
   return patternsWith(stating, 'deny').some((guarantee) =>
-    patternsOfCall(stating, call).some(
+    patternsOfCall(stating, call, alone).some(
       (pattern) =>
         overlaps(stating, pattern, guarantee.pattern) &&
         !exceptionsTo(stating, guarantee).some((one) => isWithinPattern(stating.inventory, pattern, one.pattern)),
@@ -26,14 +27,16 @@ export function isForbiddenToGroup(stating: Stating, call: GroupCall): boolean {
   )
 }
 
-function patternsOfCall({ inventory }: Stating, { needs: [need], groups }: GroupCall): readonly Pattern[] {
+function patternsOfCall({ inventory }: Stating, { needs, groups }: GroupCall, alone?: Need): readonly Pattern[] {
+  const need = alone ?? needs[0]
   if (need === undefined) return []
+  const widening = alone === undefined ? need.bundle?.widening : undefined
   const ends = endsOfGroups(groups)
   const clients = need.source.role === 'any-client' ? outsideClients : [ends.source]
   // The rule for a mesh's tunnel opens every port of each member.
   const isTunnel = need.uses.some((use) => carriedPortsOf(inventory, use, 'possible').length > 0)
   return clients
-    .flatMap((source) => patternOfNeed(inventory, need, need.bundle?.widening, { ...ends, source }) ?? [])
+    .flatMap((source) => patternOfNeed(inventory, need, widening, { ...ends, source }) ?? [])
     .map((text) => parsePattern(text, 'a group'))
     .map((pattern): Pattern => (isTunnel ? { ...pattern, ports: { ranges: 'any', protocol: 'TCP' } } : pattern))
 }

@@ -45,7 +45,7 @@ export type MemberOnly = 'own' | 'decided' | 'forbidden'
 
 export type GroupRules = {
   /** The reason for which the line of a need has `scope=member`. The compiler takes a denial out of the group's rule by itself. */
-  readonly whyScopedToMember: (need: Need) => MemberOnly | undefined
+  readonly whyScopedToMember: (need: Need, line?: 'one-connection') => MemberOnly | undefined
   /** The same, or `forbidden` if a denial takes the need out of the group's rule. */
   readonly whyMemberOnly: (need: Need) => MemberOnly | undefined
   /** Returns the stated groups that the rules of a need name. With `offered`, that one counts as stated. */
@@ -68,10 +68,14 @@ export function createGroupRules(sources: GroupRuleSources): GroupRules {
   const isForbidden = memoize(
     (call: GroupCall) => isForbiddenToGroup(sources, call) || hasDenialWithoutSet(sources, call),
   )
-  const whyScopedToMember: GroupRules['whyScopedToMember'] = (need) => {
+  const whyScopedToMember: GroupRules['whyScopedToMember'] = (need, line) => {
     const { groupCall } = need
     if (groupCall === undefined || need.bundle?.isStandard) return undefined
-    if (isForbidden(groupCall)) return 'forbidden'
+    const isSpared = (): boolean =>
+      line === 'one-connection' &&
+      !isForbiddenToGroup(sources, groupCall, need) &&
+      !hasDenialWithoutSet(sources, groupCall)
+    if (isForbidden(groupCall) && !isSpared()) return 'forbidden'
     const recorded = need.follows ?? need
     const isDecided = sources.decisions.acceptances.has(idOfMemberRule(recorded))
     if (groupCall.isCommon && (!isDecided || hasRecordOfMembers(sources, groupCall))) return undefined
@@ -177,6 +181,8 @@ const portRangesByEnds = memoize(({ all }: ClusterNeeds): ReadonlyMap<string, re
 export function isBetweenEnds(sources: Deciding, denial: StoredConnection, need: Need, groups: GroupEnds): boolean {
   const isAt = (side: Side): boolean => {
     const group = groups[side]
+    // The rule for any client has each denied client too.
+    if (group === undefined && need[side].role === 'any-client' && isSet(denial)) return true
     if (group === undefined)
       return isSet(denial) ? hasEndInSet(sources, denial, side, need) : hasEndAt(sources, denial, side, need[side])
     return (

@@ -46,7 +46,7 @@ export function inputsInMemory(texts: PolicyFiles, directory: string | undefined
   }
 }
 
-type DecisionsSearch = {
+type CandidateFiles = {
   /** The nearest comes first. */
   readonly directories: readonly string[]
   readonly fileIn: (directory: string) => StoredFile
@@ -61,7 +61,7 @@ type DecisionsSearch = {
  * Chooses the file that gets the new decisions of a namespace: the nearest one that exists and is not shared, or else a new one.
  * `replaced` is the shared file that a new one takes over from.
  */
-export function chooseDecisionsFile(search: DecisionsSearch): {
+export function chooseDecisionsFile(search: CandidateFiles): {
   readonly home: StoredFile
   readonly replaced?: StoredFile
 } {

@@ -4,7 +4,7 @@ import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { hasPort } from '#base/port-range'
 import { ambientProbeAddresses } from '#flows/identify-peer'
-import { isNamedByPerson } from '#policies/access/access-line'
+import { deniesSet, isNamedByPerson } from '#policies/access/access-line'
 import { isGone } from '#policies/needs/lifetime'
 import {
   addressesOf,
@@ -21,10 +21,11 @@ import {
 } from '#policies/needs/need'
 import { isDeclaredPort } from '#policies/needs/port-ranges'
 import { includesEndpoint } from '#policies/patterns/pattern-scope'
-import type { Decision, Decisions, Denial, StoredDecision } from './decisions'
+import type { DecidedConnection, Decision, Decisions, Denial, StoredDecision } from './decisions'
 import { isInSet, isSet, setDenialsOf, setOfNeed } from './denied-sets'
 import { formerProxyNeeds, type ItemKind, idOfNeed, idsOfNeed, idsOfRange, itemId, membersOf, mergedEnd } from './ids'
 import { namespacesInSubject, ownersWithTitle } from './older-titles'
+import { parseConnection } from './parse-subject'
 import { sparedBy } from './spared-sets'
 import { type Deciding, hasTakenOver, linesWithId } from './stored-ends'
 
@@ -114,6 +115,17 @@ export function denialsAround(deciding: Deciding, need: Need): readonly Denial[]
       !sparedBy(deciding, denial).some((set) => isInSet(deciding, set, need)),
   )
 }
+
+/** True if a need is inside a set whose denial a person has deleted. The rules leave that set out until its question is answered. */
+export function isInDeletedSet(deciding: Deciding, need: Need): boolean {
+  return deletedSetsOf(deciding.decisions).some((set) => isInSet(deciding, set, need))
+}
+
+const deletedSetsOf = memoize(({ access, byId }: Decisions): readonly DecidedConnection[] =>
+  access.lines
+    .filter((line) => deniesSet(line) && byId.get(line.id)?.verb !== 'deny')
+    .flatMap(({ title = '' }) => parseConnection(title) ?? []),
+)
 
 /**
  * True if a need inside a denied set has evidence of its own, and was not part of that set's item: a setting declares it,

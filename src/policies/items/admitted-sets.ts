@@ -1,23 +1,28 @@
 /** The items for the denied sets of which the files admit a part. They need no flows. */
 
 import type { AccessEnd, AccessSet } from '#policies/access/access'
+import { accessIn } from '#policies/access/access'
+import { accessSides } from '#policies/access/access-line'
 import type { RuleAccess } from '#policies/access/access-of'
+import { accessOf } from '#policies/access/access-of'
+import { printAccess } from '#policies/access/access-text'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
-import { sharesPorts } from '#policies/access/overlap'
+import { mayOverlap, sharesPorts } from '#policies/access/overlap'
+import { selectsPod } from '#policies/assessment/assessed-access'
 import { searchDeniedSet } from '#policies/assessment/judge-denied-sets'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isHeld, viewOfPolicy } from '#policies/assessment/namespace-view'
+import { policiesInFiles } from '#policies/assessment/workspace'
 import { beyondStored, isStatedEnd } from '#policies/assessment/written-rules'
 import { denialsOf } from '#policies/decisions/decided-needs'
 import type { Decisions, Denial } from '#policies/decisions/decisions'
 import { titleOfDecision } from '#policies/decisions/decisions'
 import { accessOfSet, patternOfSet, setDenialsOf, storedSetOf } from '#policies/decisions/denied-sets'
-import { idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
+import { digestOf, idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
 import { namespacesInSubject } from '#policies/decisions/older-titles'
 import { sparedAccessOf } from '#policies/decisions/spared-sets'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { patternsWith } from '#policies/decisions/stated-patterns'
-import type { ConnectionAdmitted } from '#policies/items/codes/connection-admitted'
 import { describeExample } from '#policies/items/codes/guarantee-violated'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, podEndsOf } from '#policies/patterns/pattern'
@@ -25,6 +30,7 @@ import { includesUnderAnyName, isWithinPattern } from '#policies/patterns/patter
 import { intersectPorts, portsOfPattern } from '#policies/patterns/port-sets'
 import type { Example } from '#policies/reach/find-possible'
 import { populationOf } from '#policies/reach/population'
+import type { ConnectionAdmitted } from './admitted-situation'
 import { acceptance, choice } from './choices'
 import { closesOneEnd, partsInSet } from './closable-parts'
 import { rulesOfExample } from './example-rules'
@@ -49,9 +55,24 @@ function namespaceOfItem({ judged, namespaces }: Assessed, denial: Denial): stri
   return ends.find((name) => judged.has(name)) ?? ends.find((name) => namespaces.has(name))
 }
 
-/** Releases up to 0.12.0 stored the acceptance under the ids of the recorded connections. */
-function isSetAccepted({ acceptances }: Decisions, { id, formerIds = [] }: Item): boolean {
-  return [id, ...formerIds].some((one) => acceptances.has(one))
+/**
+ * An acceptance holds for the rules that the user has seen, so that it hides no later opening of the set.
+ * Releases up to 0.12.0 stored it without a digest, under the ids of the recorded connections.
+ */
+function isSetAccepted({ acceptances }: Decisions, { id, formerIds = [], accepts = [] }: Item): boolean {
+  const digests = [id, ...formerIds].flatMap((one) => acceptances.get(one) ?? []).map(({ digest }) => digest)
+  return digests.includes(undefined) || accepts.every(({ digest }) => digests.includes(digest))
+}
+
+/** Returns a digest of the rules of one namespace that can admit a part of a set. The example has a pod for each of its workloads. */
+function digestOfRules(view: Assessed, namespace: string, denial: Denial, example: Example): string {
+  const set = storedSetOf(view.decisions, denial) ?? accessOfSet(view, denial)
+  const hasWorkloads = (rule: RuleAccess): boolean =>
+    accessSides.every((side) => rule[side].kind !== 'pods' || selectsPod(rule[side], example[side].of))
+  const rules = accessOf(policiesInFiles(view.workspace, namespace)).filter(
+    (rule) => hasWorkloads(rule) && (set === undefined || accessIn(set).some((denied) => mayOverlap(rule, denied))),
+  )
+  return digestOf([...new Set(rules.map((rule) => `${rule.direction} ${printAccess(rule)}`))].sort())
 }
 
 function idOfAdmission({ id }: Denial): string {
@@ -92,7 +113,7 @@ function admittedSetItem(view: Assessed, denial: Denial, example: Example): Item
     deniedSet: denial,
     accepts: namespacesInSubject(denial)
       .filter((namespace) => namespace === view.namespace || isHeld(view, namespace))
-      .map((namespace) => ({ namespace, id, subject: title })),
+      .map((namespace) => ({ namespace, id, subject: title, digest: digestOfRules(view, namespace, denial, example) })),
   }
   if (stated === undefined) return item
   const withdrawal = { ...choice('remove', { kind: 'remove-pattern' }), isSuggested: true }

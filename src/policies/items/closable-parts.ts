@@ -23,13 +23,13 @@ import { accessOfParts, partsOfAccess } from './part-access'
 import { selectsOnly } from './rule-ends'
 import { keyOfPart } from './rule-parts'
 
-type Closing = Pick<Item, 'connections' | 'widening' | 'parts'>
+type ItemToClose = Pick<Item, 'connections' | 'widening' | 'parts'>
 
 /**
  * Returns the parts that admit nothing but these connections, and the ranges that can leave out their addresses.
  * Any other part stays, and the review reports it if it admits a denied connection.
  */
-export function closableParts(view: Assessed, item: Closing): readonly ClosedPart[] {
+export function closableParts(view: Assessed, item: ItemToClose): readonly ClosedPart[] {
   const addresses =
     item.widening?.peer === undefined ? item.connections.flatMap((need) => addressesToLeaveOut(view, need)) : []
   return item.parts.flatMap((part): readonly ClosedPart[] => {
@@ -59,7 +59,7 @@ function blockOf(cidr: Prefix): AccessEnd {
 /** Returns the connections under each name that these rules can have for their ends. Only Portolan's own name a group or a wider choice. */
 function accessOfConnections(
   view: Assessed,
-  { connections, widening }: Closing,
+  { connections, widening }: ItemToClose,
   written: readonly RuleAccess[],
 ): readonly Access[] {
   const isHandwritten = written.some((rule) => rule.isHandwritten)

@@ -5,14 +5,16 @@ import { namespaceOfEnd } from '#policies/access/access'
 import type { AccessLine, LineSide } from '#policies/access/access-line'
 import { accessSides, canBeWidened } from '#policies/access/access-line'
 import { printAccessEnds, printAccessPorts } from '#policies/access/access-text'
+import { containsEnd, containsPorts } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { idsOfAccess } from '#policies/decisions/ids'
+import { endsOfOwner } from '#policies/decisions/owner-ends'
 import { type Need, workloadEnd } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 
 /** Returns a title for each connection that one of the `members` gains. `needs` are the group's connections in the record. */
 export function unrecordedPairsOf(
-  { decisions }: ClusterAssessment,
+  { decisions, inventory }: ClusterAssessment,
   members: readonly PodOwner[],
   needs: readonly Need[],
 ): readonly string[] {
@@ -32,8 +34,17 @@ export function unrecordedPairsOf(
         .map((server) => `${client.title} → ${server.title}:${printAccessPorts(line.ports)}`),
     )
   }
+  const denials = decisions.access.lines.filter(({ verb }) => verb === 'deny')
+  const endsOfMembers = denials.length === 0 ? [] : members.flatMap((member) => endsOfOwner(inventory, member))
+  // The group's rule loses whatever is denied to one of its members.
+  const isTakenBy = (denial: AccessLine, line: AccessLine): boolean =>
+    containsPorts(denial.ports, line.ports) &&
+    accessSides.every((side) => {
+      const ends = members.some((member) => isWorkloadAt(line, side, member)) ? endsOfMembers : endsAt(line, side)
+      return endsAt(denial, side).some((denied) => ends.some((end) => containsEnd(denied, end)))
+    })
   const gained = stored
-    .filter(({ scope }) => scope === undefined)
+    .filter((line) => line.scope === undefined && !denials.some((denial) => isTakenBy(denial, line)))
     .flatMap((line) => titlesFor(line, (member, side) => isWorkloadAt(line, side, member)))
   return [...new Set(gained)]
 }

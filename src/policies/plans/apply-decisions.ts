@@ -114,7 +114,7 @@ function decideItems(before: Listing, given: Chosen, assess: Assessor, notes: re
 
 /** An allowed pattern has no rule of its own where a handwritten one admits it. It gets one when a decision deletes that. */
 function completePatterns(before: ClusterAssessment, chosen: Chosen, edited: Edited, assess: Assessor): Edited {
-  const hasDeleted = [...chosen.deny, ...chosen.remove].some(({ parts }) => parts.length > 0)
+  const hasDeleted = [...chosen.deny, ...chosen.remove].some(({ kind, parts }) => kind === 'denied' && parts.length > 0)
   if (!hasDeleted || patternsWith(before, 'allow').length === 0) return edited
   return writeStoredPatterns(assess(edited.workspace, before.judged), [...edited.paths.keys()], assess)
 }

@@ -7,6 +7,7 @@ import { printDay } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { accessIn } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
+import { deniesSet } from '#policies/access/access-line'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { accessOf } from '#policies/access/access-of'
 import { within } from '#policies/access/beyond'
@@ -99,8 +100,11 @@ export function withStaged(workspace: Workspace, staged: ReadonlyMap<string, Sta
 function withAllowed(view: Assessed, lines: NamespaceLines, added: NamespaceLines): NamespaceLines {
   const news = new Map(factsOfLines(added).map((facts) => [facts.id, facts]))
   if (news.size === 0) return lines
+  const ended = waitsInDeniedSets(lines)
   const olds = new Map(
-    factsOfLines(lines).flatMap((facts) => (facts.verb === 'deny' ? [] : [[facts.id, facts] as const])),
+    factsOfLines(lines).flatMap((facts) =>
+      facts.verb === 'deny' || ended.has(facts) ? [] : [[facts.id, facts] as const],
+    ),
   )
   const today = printDay(presentTimeOf(view))
   const decided = <Facts extends LineFacts>(facts: Facts): Facts => {
@@ -113,6 +117,12 @@ function withAllowed(view: Assessed, lines: NamespaceLines, added: NamespaceLine
     note.verb === 'deny' && !isStillDecided(view.decisions, note) && isAllowedAgain(note, added.permits)
   const notes = lines.notes.filter((note) => note.verb === 'wait' || !(news.has(note.id) || isLifted(note)))
   return { permits: withFacts([...permits.values()], decided), notes: [...notes, ...added.notes].map(decided) }
+}
+
+/** A denial ends the waits inside it. A merge can still keep both. */
+function waitsInDeniedSets({ permits, notes }: NamespaceLines): ReadonlySet<LineFacts> {
+  const waiting = permits.filter(({ facts }) => facts.verb === 'wait')
+  return new Set(within(waiting, notes.filter(deniesSet).flatMap(accessIn)).map(({ facts }) => facts))
 }
 
 /** True if these permits have all of a denial's set, under one of the names that it has for its ends. */

@@ -4,16 +4,18 @@ import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { decisionsOf } from '#policies/decisions/decided-needs'
-import type { StoredDecision } from '#policies/decisions/decisions'
+import type { Decisions, StoredDecision } from '#policies/decisions/decisions'
+import { titleOfDecision } from '#policies/decisions/decisions'
 import { type AnswerVerb, type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
 import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
 import { isUnseenItemId } from '#policies/items/codes/record-incomplete'
 import { isAboutGoneEnd } from '#policies/items/codes/rule-unused'
 import { hasId, type ListedItem, verbsOf } from '#policies/items/item'
+import { setsOfItem } from '#policies/items/sets-of-item'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { needTitle } from '#policies/needs/need'
 import { asTested, callsMetadataServer, testedId } from './allow-tested'
-import { findAllowedItem, findDecidedItem, isDeniedGroup, type Listing, needOfId } from './find-item'
+import { findAllowedItem, findDecidedItem, findDeniedGroup, type Listing, needOfId } from './find-item'
 import { isRewrite } from './rewrite-excepts'
 
 /** The ids for each verb. `allow` also takes `all`, `tested` and `usual`, and `remove` takes `gone`. */
@@ -60,7 +62,7 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
     [...new Set(choices[verb])].flatMap((id) =>
       (verb === 'allow' && (isBulk(id) || isRewrite(review.assessment, id))) || (verb === 'remove' && id === 'gone')
         ? []
-        : { verb, id },
+        : asEnforcement(review, { verb, id }),
     ),
   )
   rejectConflicts(named, ({ id }) => id)
@@ -117,6 +119,21 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
 
 type ChosenId = { readonly verb: ChoiceVerb; readonly id: string }
 
+/** A set can be denied and still open, as after a merge. To deny it again takes the choice that closes it. */
+function asEnforcement(review: Listing, chosen: ChosenId): readonly ChosenId[] {
+  const closable = review.items.filter(
+    ({ deniedSet, choices }) =>
+      deniedSet !== undefined && choices.some(({ effect }) => effect.kind === 'enforce-denial'),
+  )
+  if (chosen.verb !== 'deny' || closable.length === 0 || findDecidedItem(review, chosen.id) !== undefined)
+    return [chosen]
+  const denied = findDeniedGroup(review, chosen.id)?.connections ?? []
+  const named = closable.filter(
+    ({ deniedSet, connections }) => deniedSet?.id === chosen.id || connections.some((need) => denied.includes(need)),
+  )
+  return named.length === 0 ? [chosen] : named.map(({ id }) => ({ verb: 'remove', id }))
+}
+
 function rejectConflicts<Named extends ChosenId>(choices: readonly Named[], keyOf: (choice: Named) => string): void {
   for (const [first, ...others] of groupBy(choices, keyOf).values()) {
     const second = others.find(({ verb }) => verb !== first.verb)
@@ -145,6 +162,7 @@ function itemToDecide(review: Listing, { verb, id }: ChosenId, removesRules: boo
       )
     if (verb === 'allow') rejectUnwritable(review, item, id)
     if (verb === 'allow') rejectForbidden(item, id)
+    if (verb === 'allow' && item.kind === 'denied') rejectDeniedSet(review, item, id)
     if (verbsOf(item).includes(verb) || (item.kind === 'denied' && item.parts.length > 0)) return item
     const others = verbsOf(item)
       .map((one) => `--${one}`)
@@ -158,9 +176,27 @@ function itemToDecide(review: Listing, { verb, id }: ChosenId, removesRules: boo
   throw missingItemError(review, verb, id)
 }
 
+/** A denial spares only what lies strictly inside it. The files can still admit its own set, as after a merge. */
+function rejectDeniedSet({ assessment }: Listing, item: ListedItem, id: string): void {
+  const titles = setsOfItem(assessment, item).map(({ denial }) => titleOfDecision({ subject: denial }))
+  const stored = assessment.decisions.all.find((one) => one.verb === 'deny' && titles.includes(titleOfDecision(one)))
+  if (stored !== undefined) throw conflictError(assessment.decisions, { verb: 'allow', id }, stored)
+}
+
+function conflictError(
+  decisions: Decisions,
+  { verb, id }: { readonly verb: AnswerVerb; readonly id: string },
+  earlier: StoredDecision,
+): Error {
+  const places = decisions.all.flatMap((one) => (one.id === earlier.id ? one.place : []))
+  return badRequest(
+    `${places.join(' and ')}: --${verb} ${id} conflicts with "${earlier.verb} ${earlier.id}"; delete that line first`,
+  )
+}
+
 /** True for a decision that was made before, and has no line under its id. */
 function isDone(review: Listing, { verb, id }: ChosenId): boolean {
-  if (verb !== 'allow') return verb === 'deny' && isDeniedGroup(review, id)
+  if (verb !== 'allow') return verb === 'deny' && findDeniedGroup(review, id) !== undefined
   // An earlier step of the same command has ended the item that the user saw.
   if (review.shown?.listing.items.some((item) => hasId(item, id))) return true
   return [...review.assessment.judged].some(
@@ -172,12 +208,7 @@ function isDone(review: Listing, { verb, id }: ChosenId): boolean {
 export function missingItemError({ assessment }: Listing, verb: AnswerVerb, id: string): Error {
   const { decisions, judged, namespaces } = assessment
   const earlier = earlierDecision(assessment, id)
-  if (earlier !== undefined) {
-    const places = decisions.all.flatMap((one) => (one.id === earlier.id ? one.place : []))
-    return badRequest(
-      `${places.join(' and ')}: --${verb} ${id} conflicts with "${earlier.verb} ${earlier.id}"; delete that line first`,
-    )
-  }
+  if (earlier !== undefined) return conflictError(decisions, { verb, id }, earlier)
   return badRequest(
     judged.size < namespaces.size
       ? `--${verb} ${id}: no started namespace has this item; start its namespace with --start or -n, or to undo a decision, find its id in portolan-decisions.txt or beside its rule`

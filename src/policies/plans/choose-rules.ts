@@ -76,12 +76,12 @@ export function chooseRules(
   const { assessment, namespace } = assessed
   const view = item.adds === 'current' ? viewOf(beforeAnyDecision(assessment), namespace) : assessed
   const needs = [...item.connections, ...declinedPortsOf(view, item)]
-  return [...groupBy(needs, (need) => idOfAccess(need, item.widening)).values()].flatMap((ofLine) => {
+  return [...groupBy(needs, (need) => idOfAccess(need, item.widening))].flatMap(([id, ofLine]) => {
     const [first] = ofLine
     const isGrouped = statedCallOf(first) !== undefined
     // A group that is stated after its flows have left the record must not widen an unexplained call.
     const isForMember = isGrouped
-      ? staysWithMember(assessment, ofLine)
+      ? staysWithMember(assessment, id, ofLine)
       : decided.by === 'id' && ofLine.some((need) => isUnexplained(assessed, need))
     const facts = {
       ...factsOfNeed(assessment, first, item.widening),

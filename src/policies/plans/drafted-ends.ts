@@ -4,7 +4,7 @@ import { privateRanges } from '#base/special-ranges'
 import { normalizeName } from '#objects/model/name-policy'
 import type { LabelSelector } from '#objects/model/selector'
 import type { AccessEnd } from '#policies/access/access'
-import { everyAddressExcept, everyone } from '#policies/access/access'
+import { everyAddressExcept } from '#policies/access/access'
 import type { CompilePlatform } from '#policies/compile/compiled-rule'
 import { fitPublicBlocks } from '#policies/compile/permit-forms'
 import { theInternet } from '#policies/needs/address-ranges'
@@ -40,7 +40,6 @@ export function endsOfRulePeer(
   if (peer === theInternet.peer) return [{ kind: 'internet' }]
   if (peer.kind === 'ranges') return fitPublicBlocks(peer.blocks, platform)
   if (peer.kind === 'fqdn') return [{ kind: 'name', name: normalizeName(peer.name) }]
-  if (peer.kind === 'anywhere' && !isCilium) return [everyone]
   if (peer.kind !== 'world' || isCilium) return endsOfDraft(peer, namespace, isCilium)
   return peer.isPublicOnly
     ? fitPublicBlocks(everyAddressExcept(privateRanges), platform)

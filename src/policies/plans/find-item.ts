@@ -307,9 +307,9 @@ function findLastingRule({ assessment, closed }: Listing, id: string): ListedIte
   return members[0] && { ...members[0], members }
 }
 
-/** True if the id is that of an item whose needs the user has denied. */
-export function isDeniedGroup(listing: Listing, id: string): boolean {
+/** Returns the item that an id had before the user denied its needs. */
+export function findDeniedGroup(listing: Listing, id: string): ListedItem | undefined {
   const deniedIn = (view: Pick<Assessed, 'decisions' | 'inventory' | 'needs' | 'unlisted'>): readonly Need[] =>
     view.needs.filter((need) => isDeniedByUser(view, need))
-  return findInViews(listing, (view) => withId(deniedItems(view, deniedIn(view)), id)) !== undefined
+  return findInViews(listing, (view) => withId(deniedItems(view, deniedIn(view)), id))
 }

@@ -14,7 +14,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { selectsPod } from '#policies/assessment/assessed-access'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
 import type { StatedGroup } from '#policies/decisions/decisions'
-import { idsOfAccess } from '#policies/decisions/ids'
+import { idOfNeed, idsOfAccess } from '#policies/decisions/ids'
 import { endOfLabeledPods } from '#policies/decisions/owner-ends'
 import type { Permit } from '#policies/decisions/permits'
 import { linesOfPermits, namespaceOfPermit, withFacts } from '#policies/decisions/permits'
@@ -85,9 +85,10 @@ function ownersAt(assessment: ClusterAssessment, end: SelectedPods): readonly Po
   return present.length > 0 ? present : selected
 }
 
-/** True if the rules of a line's needs must not name their groups. */
-export function staysWithMember(assessment: ClusterAssessment, needs: readonly Need[]): boolean {
-  return needs.every((need) => assessment.whyScopedToMember(need) !== undefined)
+/** True if the rules of the line with this id and these needs must not name their groups. */
+export function staysWithMember(assessment: ClusterAssessment, id: string, needs: readonly Need[]): boolean {
+  const lineOf = (need: Need): 'one-connection' | undefined => (id === idOfNeed(need) ? 'one-connection' : undefined)
+  return needs.every((need) => assessment.whyScopedToMember(need, lineOf(need)) !== undefined)
 }
 
 /** Returns the permits with the scope that the present record and decisions give to the lines of these needs. */
@@ -97,11 +98,14 @@ export function withScopesOf(
 ): (permits: readonly Permit[]) => readonly Permit[] {
   const byId = new Map<string, Need[]>()
   for (const need of needs) for (const id of idsOfAccess(need)) addToGroup(byId, id, need)
-  const scopeOf = memoize((own: readonly Need[]) => (staysWithMember(assessment, own) ? 'member' : undefined))
+  const scopes = new Map<string, LineFacts['scope']>()
+  const scopeOf = (id: string, own: readonly Need[]): LineFacts['scope'] =>
+    getOrAdd(scopes, id, () => (staysWithMember(assessment, id, own) ? 'member' : undefined))
   return (permits) =>
     withFacts(permits, (facts) => {
       const own = facts.scope === 'group' ? undefined : byId.get(facts.id)
-      return own === undefined || scopeOf(own) === facts.scope ? facts : { ...facts, scope: scopeOf(own) }
+      const scope = own === undefined ? facts.scope : scopeOf(facts.id, own)
+      return scope === facts.scope ? facts : { ...facts, scope }
     })
 }
 

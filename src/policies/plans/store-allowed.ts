@@ -7,9 +7,11 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isHeld } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
+import { setOfNeed } from '#policies/decisions/denied-sets'
+import { idOfAccess } from '#policies/decisions/ids'
 import { namespaceOfPermit } from '#policies/decisions/permits'
 import { statedCallOf } from '#policies/needs/group-calls'
-import type { Need } from '#policies/needs/need'
+import type { Need, Widening } from '#policies/needs/need'
 import { isPrediction, namespacesOf, ownersOf } from '#policies/needs/need'
 import { changeLines } from './change-lines'
 import type { ChosenItem } from './choose-items'
@@ -48,7 +50,7 @@ export function storeAllowed(assessment: ClusterAssessment, { rules, noted, deci
 /** Returns the lines of an item's connections that get no rule, because handwritten policies admit them. */
 export function notesOfUnruled(
   view: Assessed,
-  { connections, reason, by }: ChosenItem & Pick<LineFacts, 'by'>,
+  { connections, widening, reason, by }: ChosenItem & Pick<LineFacts, 'by'>,
   ruled: ReadonlySet<Need>,
 ): readonly AccessLine[] {
   const isUnruled = (need: Need): boolean =>
@@ -57,7 +59,10 @@ export function notesOfUnruled(
     ownersOf(need).length > 0 &&
     view.verdictOf(need).kind === 'allowed' &&
     allowedLinesOfNeed(view, need).length === 0
-  return connections
-    .filter(isUnruled)
-    .flatMap((need) => notesOfNeed(view, need).map((line) => ({ ...line, by, reason })))
+  // The line of a range has that range, and not the recorded connections in it.
+  const wideningOf = (need: Need): Widening | undefined => (setOfNeed(need, widening) ? widening : undefined)
+  const byLine = groupBy(connections.filter(isUnruled), (need) => idOfAccess(need, wideningOf(need)))
+  return [...byLine.values()].flatMap(([need]) =>
+    notesOfNeed(view, need, wideningOf(need)).map((line) => ({ ...line, by, reason })),
+  )
 }

@@ -8,15 +8,15 @@ import { beyondStored } from '#policies/assessment/written-rules'
 import { accessOfNeed, nameOfLine } from '#policies/items/chosen-access'
 import type { Item } from '#policies/items/item'
 import { accessOfParts } from '#policies/items/part-access'
-import type { Need } from '#policies/needs/need'
+import type { Need, Widening } from '#policies/needs/need'
 
 /** Returns a need under every name that a rule can have for its ends. */
-export function notesOfNeed(view: Assessed, need: Need): readonly AccessLine[] {
-  return accessOfNeed(view, need, { groups: {} })
+export function notesOfNeed(view: Assessed, need: Need, widening?: Widening): readonly AccessLine[] {
+  return accessOfNeed(view, need, { widening, groups: {} })
     .filter((access) => accessIn(access).length > 0)
     .map((access) => ({
       ...access,
-      ...nameOfLine(view.decisions, need, undefined),
+      ...nameOfLine(view.decisions, need, widening),
       verb: 'allow',
       by: 'id',
       hasNoRule: true,

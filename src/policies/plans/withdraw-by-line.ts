@@ -1,23 +1,28 @@
 /** Applies `--deny` and `--remove` to the id of a stored line that no item has: that of a set, or of a connection without flows. */
 
 import { printDay } from '#flows/instant'
+import type { Access } from '#policies/access/access'
+import { accessIn } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { namespacesOfLine } from '#policies/access/access-line'
+import { beyond } from '#policies/access/beyond'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isHeld } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { printDecision } from '#policies/decisions/decisions-text'
+import type { Wait } from '#policies/decisions/decisions'
+import { titleOfDecision } from '#policies/decisions/decisions'
+import { printDecision, removeWaitLines } from '#policies/decisions/decisions-text'
 import { setOfLine } from '#policies/decisions/denied-sets'
 import { idsOfAccess } from '#policies/decisions/ids'
-import { linesWithId } from '#policies/decisions/stored-ends'
-import { presentTimeOf } from '#policies/decisions/waits'
+import { linesOfWait, linesWithId } from '#policies/decisions/stored-ends'
+import { presentTimeOf, waitOf } from '#policies/decisions/waits'
 import { changeLines, heldNamespacesOf } from './change-lines'
 import type { Choices } from './choose-items'
 import { reasonsOf } from './choose-items'
 import { linesOfDeniedSet, lineWithDenial } from './denial-lines'
 import type { Edited } from './edit-workspace'
-import { editDecisions, joinPaths } from './edit-workspace'
+import { editDecisionFiles, editDecisions, joinPaths } from './edit-workspace'
 import { needOfId } from './find-item'
 import { followAcceptances } from './follow-acceptances'
 import { applyWithdrawals } from './withdraw-rules'
@@ -26,9 +31,10 @@ export function idsOfLinesIn(assessment: ClusterAssessment, { deny = [], remove 
   const { decisions, clusterNeeds } = assessment
   const stored = [...deny, ...remove].filter((id) => {
     const lines = linesWithId(decisions, id).filter(({ verb }) => verb !== 'deny')
-    // A merge can keep the wait of one side beside the denial of the other.
-    const verbs = decisions.byId.get(id)?.verb === 'deny' ? ['allow', 'wait'] : ['allow']
-    return lines.length > 0 && lines.every((line) => verbs.includes(line.verb) && isOfConnection(line))
+    // The item of a wait takes its own id. It is gone if a merge has kept a denial beside it.
+    const hasItem = decisions.waits.some((wait) => wait.id === id) && decisions.byId.get(id)?.verb !== 'deny'
+    const endsWait = deny.includes(id) && !hasItem
+    return lines.length > 0 && lines.every((line) => (line.verb === 'allow' || endsWait) && isOfConnection(line))
   })
   if (stored.length === 0) return []
   const recorded = new Set([...clusterNeeds.all.values()].flatMap((need) => idsOfAccess(need)))
@@ -52,11 +58,16 @@ export function withdrawByLine(
 ): Edited {
   const reasons = reasonsOf(choices)
   const denied = ids.filter((id) => choices.deny?.includes(id))
+  const inside = waitsInside(assessment, denied)
+  const withdrawnIds = [...ids, ...inside.map(({ id }) => id)]
+  const waitIds = endedWaits(assessment, withdrawnIds)
   const changed = changeLines(assessment, heldNamespacesOf(assessment), (view, lines) => {
-    const own = lines.permits.filter(({ facts }) => ids.includes(facts.id))
+    const own = lines.permits.filter(({ facts }) => withdrawnIds.includes(facts.id))
     if (own.length === 0) return undefined
     const denials = denied.flatMap((id) => denialOfLines(view, id, reasons.get(id)))
-    return applyWithdrawals(view, lines, [{ permits: own, denials }])
+    return applyWithdrawals(view, lines, [
+      { permits: own, denials, noteIds: new Set([...waitIds, ...inside.map(({ id }) => id)]) },
+    ])
   })
   const withdrawn = followAcceptances(assessment, changed, choices.assess)
   const decisions = denied.flatMap((id) => {
@@ -65,8 +76,37 @@ export function withdrawByLine(
     const ends = [...new Set(lines.flatMap(namespacesOfLine))].filter((name) => isHeld(assessment, name))
     return ends.map((namespace) => ({ namespace, line }))
   })
-  const stored = editDecisions(withdrawn.workspace, decisions)
-  return { workspace: stored.workspace, paths: joinPaths(withdrawn.paths, stored.paths) }
+  const answered = [
+    ...assessment.decisions.waits.filter(({ id }) => waitIds.has(id)),
+    ...recordedWaitsIn(assessment, inside),
+  ].map(titleOfDecision)
+  const homes = answered.length === 0 ? [] : [...withdrawn.workspace.keys()].map((namespace) => ({ namespace }))
+  const ended = editDecisionFiles(withdrawn.workspace, homes, (text) => text && removeWaitLines(text, answered))
+  const stored = editDecisions(ended.workspace, decisions)
+  return { workspace: stored.workspace, paths: joinPaths(withdrawn.paths, ended.paths, stored.paths) }
+}
+
+/** Returns the `wait` lines inside the sets of these lines. A denial spares no wait. */
+function waitsInside({ decisions }: ClusterAssessment, denied: readonly string[]): readonly AccessLine[] {
+  const accessOfLine = (line: AccessLine): readonly Access[] => accessIn({ ...line, direction: undefined })
+  const holes = denied.flatMap((id) => linesWithId(decisions, id)).flatMap(accessOfLine)
+  return decisions.access.lines.filter((line) => line.verb === 'wait' && beyond(accessOfLine(line), holes).length === 0)
+}
+
+/** Returns the waits of the recorded connections that these lines admit. One wait can have the sets of several clients. */
+function recordedWaitsIn(assessment: ClusterAssessment, lines: readonly AccessLine[]): readonly Wait[] {
+  const ids = new Set(lines.map(({ id }) => id))
+  return [...(ids.size === 0 ? [] : assessment.clusterNeeds.all.values())]
+    .filter((need) => idsOfAccess(need).some((id) => ids.has(id)))
+    .flatMap((need) => waitOf(assessment, need) ?? [])
+}
+
+/** Returns the waits that have no rule left once these lines are gone. */
+function endedWaits({ decisions }: ClusterAssessment, ids: readonly string[]): ReadonlySet<string> {
+  const waiting = ids.flatMap((id) => linesWithId(decisions, id)).filter(({ verb }) => verb === 'wait')
+  const isEnded = (waitId: string): boolean =>
+    linesOfWait(decisions, waitId).every(({ id, hasNoRule }) => hasNoRule || ids.includes(id))
+  return new Set(waiting.map(({ id, waitId = id }) => waitId).filter(isEnded))
 }
 
 /** A set is denied as its title names it, because its rules can have other ends, such as an entity in place of the public addresses. */

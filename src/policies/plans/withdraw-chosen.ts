@@ -3,7 +3,7 @@
 import { addToGroup } from '#base/group-by'
 import { printDay } from '#flows/instant'
 import type { Access } from '#policies/access/access'
-import { accessIn, namespaceOfEnd } from '#policies/access/access'
+import { accessIn, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
 import { accessSides, namespacesOfLine } from '#policies/access/access-line'
 import { accessOf } from '#policies/access/access-of'
@@ -39,6 +39,7 @@ import type { Edited } from './edit-workspace'
 import { needOfId } from './find-item'
 import type { Withdrawn } from './withdraw-rules'
 import { applyWithdrawals, isOfOneConnection, splitByOrigin, withdrawParts } from './withdraw-rules'
+import { nameOfWorkload } from './workload-ends'
 
 type Withdrawal = { readonly item: ChosenItem; readonly isDenial: boolean; readonly sets: readonly SetOfItem[] }
 
@@ -192,8 +193,9 @@ function withdrawConnections(view: Assessed, lines: NamespaceLines, item: Chosen
   const ofOthers = rules.flatMap(({ rule }) => {
     const permits = rule.permits.filter((permit) => !isOwn(permit) && isOfOneConnection(permit))
     const closed = exact.find((one) => one.rule === rule)
-    // Without a denial, only the line of the range can leave out the address.
-    if (closed?.except !== undefined) return isDenial ? [] : { rule: { ...rule, permits }, except: closed.except }
+    // Without a denial, only the line of the range can leave out the address. Those of a group's other members stay.
+    const own = permits.filter((permit) => !isOfOtherWorkload(view, permit, connections))
+    if (closed?.except !== undefined) return isDenial ? [] : { rule: { ...rule, permits: own }, except: closed.except }
     const isForThis = (permit: Permit): boolean =>
       (closed !== undefined && hasNoOtherUse(view, permit)) || isForServiceOf(view, permit, connections)
     return { rule: { ...rule, permits: permits.filter(isForThis) } }
@@ -202,6 +204,12 @@ function withdrawConnections(view: Assessed, lines: NamespaceLines, item: Chosen
   const isCutOut = isDenial && closable.some(({ except }) => except !== undefined)
   const added = isCutOut ? permits.flatMap((permit) => internetOf(permit, id)) : []
   return { permits, added, noteIds: ids, rules: ofOthers, parts }
+}
+
+function isOfOtherWorkload(view: Assessed, permit: Permit, connections: readonly Need[]): boolean {
+  const workload = permit.facts.workloads?.[subjectSideOf(permit)]
+  const names = connections.flatMap(ownersOf).map((owner) => nameOfWorkload(view, owner))
+  return workload !== undefined && !names.includes(workload)
 }
 
 /** The internet that was allowed for an address outlasts the denial of that address, as a decision of its own. */

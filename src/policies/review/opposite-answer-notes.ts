@@ -21,7 +21,7 @@ export function oppositeAnswerNotes({
     // The line that allows a set has another id than its denial.
     const title = titleOfDecision({ subject })
     const rivals = lines.some(deniesSet) ? (linesByTitle(decisions.access).get(title) ?? []) : lines
-    const allowed = rivals.find(({ verb }) => verb === 'allow')
+    const allowed = rivals.find(({ verb, by }) => verb === 'allow' && by !== 'accepted')
     if (allowed === undefined) return []
     return reviewFinding('review.opposite-answers', {
       message: `${title} was both allowed and denied, as after a merge, and the denial counts`,

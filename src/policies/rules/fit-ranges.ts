@@ -3,7 +3,7 @@
 import { containsPrefix, type Prefix, parsePrefixOrIp } from '#base/prefix'
 import { subtractPrefixes } from '#base/subtract-prefixes'
 import type { IpBlockPeer } from '#objects/model/network-policy'
-import { blocksOfWorld } from './render-network-policy'
+import { blocksOfWorld } from './draft-access'
 import type { RulePeer } from './rule-draft'
 import type { WorkloadRuleDrafts } from './workload-drafts'
 

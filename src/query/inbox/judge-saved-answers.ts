@@ -8,7 +8,7 @@ import { digestOf } from '#policies/decisions/ids'
 import type { AnswerVerb } from '#policies/items/choices'
 import { needTitle } from '#policies/needs/need'
 import { looksLikePattern } from '#policies/patterns/parse-pattern'
-import { findAllowedItem, isDeniedGroup, needOfId } from '#policies/plans/find-item'
+import { findAllowedItem, findDeniedGroup, needOfId } from '#policies/plans/find-item'
 import { usualId } from '#policies/review/questions/question'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { isBlocking } from '#wire/review-sections'
@@ -120,7 +120,7 @@ function findAnswerInFiles({ outcome }: ClusterReview, id: string): AnswerInFile
   const { byId, waits } = assessment.decisions
   const need = needOfId(assessment, id)
   const verb = byId.get(id)?.verb
-  if (verb === 'deny' || (need ? isDeniedByUser(assessment, need) : isDeniedGroup(outcome, id))) return 'deny'
+  if (verb === 'deny' || (need ? isDeniedByUser(assessment, need) : findDeniedGroup(outcome, id))) return 'deny'
   if (waits.some((wait) => wait.id === id)) return 'ask'
   return verb === 'accept' || findAllowedItem(outcome, id) !== undefined ? 'allow' : undefined
 }

@@ -309,7 +309,7 @@ async function checkEdits(
 function textsOf(views: readonly OpenedNamespace[], { isDraft }: DecisionsFinder): ReadonlyMap<string, string> {
   const texts = new Map<string, string>()
   for (const [files, [{ pathOf }]] of groupBy(views, (view) => view.files))
-    for (const [key, text] of files) texts.set(resolve(pathOf(key)), text)
+    for (const [key, text] of files) if (!isReviewFile(key)) texts.set(resolve(pathOf(key)), text)
   for (const file of ownFilesOf(joinStores(views))) {
     if (file.text !== undefined && !isDraft(file)) texts.set(resolve(file.path), file.text)
     if (file.access !== undefined) texts.set(resolve(accessPathOf(file.path)), file.access)

@@ -46,10 +46,7 @@ export function commandsOf(start: Start): readonly Command[] {
     ...Object.fromEntries(verbs.map((verb) => [`${verb} the inner one`, (state) => decideInner(start, state, verb)])),
     'allow the other member': (state) => decideWide(start, state, 'allow', 1),
     ...(cluster.usual.length > 0 && { 'allow usual': (state) => allowUsual(cluster, state) }),
-    'state the group': ({ decided }) => ({
-      args: ['--group', 'shop/role=search'],
-      decided: { ...decided, group: members },
-    }),
+    'state the group': (state) => stateGroup(cluster, state),
     'allow or remove a pattern inside': (state) => togglePattern(state, inside),
     'allow or remove a pattern around': (state) => togglePattern(state, around),
     'state a guarantee': ({ decided }) => ({
@@ -106,9 +103,19 @@ function decideWide({ cluster, reviews }: Start, state: State, verb: Verb, membe
   }
   const stored = verb === 'deny' || verb === 'remove' ? idOfLine(state.files, own) : idOfWait(state.review, own)
   const first = itemOfSet(reviews[state.known], own)
-  const sets = stored === undefined ? wide.filter(({ title }) => isItemOf(first, title)) : [own]
+  const id = stored ?? listedArgs(first, 'allow')[1]
+  // The id of a wait stands for those of its sets that still wait.
+  const isOfWait =
+    state.review.waiting.some((one) => one.id === id) && wide.some((one) => isWaiting(state.decided, one))
+  const ofFirst = wide.filter((one) => isItemOf(first, one.title) && (!isOfWait || isWaiting(state.decided, one)))
+  // An answer confirms what waits, which can have lost an address since.
+  const asWaiting = (one: TitledSet): TitledSet => {
+    const line = state.decided.lines.find(({ name, verb: stored }) => name === one.title && stored === 'wait')
+    return isOfWait && verb !== 'deny' && line !== undefined ? { ...one, set: line.set } : one
+  }
+  const sets = (stored === undefined ? ofFirst : [own]).map(asWaiting)
   return {
-    args: [`--${verb}`, stored ?? listedArgs(first, 'allow')[1]],
+    args: [`--${verb}`, id],
     decided: sets.reduce((decided, one) => withLine(decided, verb, one), state.decided),
     // The id of an item that the review no longer lists can have ended with that item.
     mayBeRefused: stored === undefined || (verb === 'remove' && isWaiting(state.decided, own)),
@@ -178,6 +185,14 @@ function withLine(decided: Decided, verb: Verb, { title, set }: TitledSet, by: L
       (one) => decided.deletable.includes(one) || (isWithdrawal && set.includes(one)),
     ),
   }
+}
+
+/** Without a record, nothing shows that the other member has the same call, so an unexplained one stays its member's. */
+function stateGroup({ isUnexplained, record: { wide } }: SmallCluster, { decided, record }: State): Step {
+  const isOwn = ({ name }: Line): boolean =>
+    isUnexplained && record === 'expired' && decided.group.length === 0 && wide.some(({ title }) => title === name)
+  const lines = decided.lines.map((line): Line => (isOwn(line) ? { ...line, scope: 'member' } : line))
+  return { args: ['--group', 'shop/role=search'], decided: { ...decided, lines, group: members } }
 }
 
 function allowUsual({ usual }: SmallCluster, { decided, review }: State): Step {

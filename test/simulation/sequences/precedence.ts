@@ -1,6 +1,6 @@
 /**
  * The oracle of the exhaustive check: what the decisions so far say about one connection.
- * It follows "From lines to rules" in docs/reference/access.md. A set is a list of connections, so it needs no code of the product.
+ * It follows "What a decision means" in docs/reference/access.md. A set is a list of connections, so it needs no code of the product.
  */
 
 /** `CLIENT SERVER PORT`, with the name of a workload or an address at each end. */
@@ -13,6 +13,8 @@ export type Line = {
   readonly name: string
   readonly set: ProbeSet
   readonly by: 'id' | 'bulk' | 'pattern'
+  /** Rule 2: no group widens it. */
+  readonly scope?: 'member'
   /**
    * Set for a denial whose line a merge has added, or a person has deleted.
    * Only a later write changes the rules, so until then they can follow either state.
@@ -40,7 +42,9 @@ export function expectationOf(decided: Decided, probe: Probe): Expectation {
   const allowing = decided.lines.filter(({ verb }) => verb !== 'deny')
   const results = [
     ...allowing.filter(({ set }) => set.includes(probe)).map((line) => resultOfLine(decided, line, probe)),
-    ...allowing.filter(({ by }) => by !== 'pattern').map((line) => resultForGroup(decided, line, probe)),
+    ...allowing
+      .filter(({ by, scope }) => by !== 'pattern' && scope !== 'member')
+      .map((line) => resultForGroup(decided, line, probe)),
     resultOfHandwritten(decided, probe),
   ]
   return (['open', 'either', 'conflict'] as const).find((result) => results.includes(result)) ?? 'closed'
@@ -61,7 +65,9 @@ export function isInside(inner: ProbeSet, outer: ProbeSet): boolean {
 /** Rule 3, and the part of rule 4 about patterns. */
 function resultOfLine(decided: Decided, line: Line, probe: Probe): Expectation {
   const isNamed = line.verb === 'allow' && line.by !== 'bulk'
-  const spares = ({ set }: Line): boolean => isNamed && isInside(line.set, set) && !isInside(set, line.set)
+  // A set that has lost an address to `--remove` is still the one that was named.
+  const spares = ({ set, name }: Line): boolean =>
+    isNamed && name !== line.name && isInside(line.set, set) && !isInside(set, line.set)
   const denials = denialsOf(decided, probe).filter((denial) => !spares(denial))
   if (denials.length === 0) return 'open'
   const binding = denials.filter(({ edit }) => edit !== 'deleted')

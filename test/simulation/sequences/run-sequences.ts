@@ -2,12 +2,14 @@
 
 import { groupBy } from '#base/group-by'
 import { checkSequences, printFault } from './check-sequences'
-import { smallClusters } from './small-clusters'
+import { defaultClusters, furtherClusters } from './small-clusters'
 
 const [length = '4', ...names] = process.argv.slice(2)
 const maxExamples = Number(process.env.PORTOLAN_EXAMPLES ?? 3)
 
-for (const cluster of smallClusters.filter(({ name }) => names.length === 0 || names.includes(name))) {
+const clusters = [...defaultClusters, ...furtherClusters]
+
+for (const cluster of clusters.filter(({ name }) => names.length === 0 || names.includes(name))) {
   const started = process.cpuUsage()
   const { sequences, faults } = await checkSequences(cluster, Number(length))
   const { user, system } = process.cpuUsage(started)

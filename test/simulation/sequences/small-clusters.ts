@@ -1,7 +1,7 @@
 /** The clusters of the exhaustive check. Each has one wide set of connections, and one connection inside it. */
 
-import type { Policy } from '../evaluator'
 import { isInside } from '../../support/plain-network-policy'
+import type { Policy } from '../evaluator'
 import { clusterDns, type Platform, type Workload, type World } from '../world'
 import type { Probe, ProbeSet } from './precedence'
 
@@ -27,6 +27,8 @@ export type SmallCluster = {
   readonly record: SmallRecord
   /** A later record, in which the wide set has grown. */
   readonly grown?: SmallRecord
+  /** Set if only the record of the other member explains a member's call to its wide set. */
+  readonly isUnexplained?: boolean
   readonly inner: TitledSet
   /** The sets that `--allow usual` takes. */
   readonly usual: readonly TitledSet[]
@@ -222,6 +224,7 @@ function publicPeers(direction: 'ingress' | 'egress', setting: Setting): SmallCl
         set: between([workload], publicProbes),
       })),
     },
+    isUnexplained: true,
     inner: { title: titleOf('hot', scattered[0], '→'), set: between(['hot'], [scattered[0]]) },
     usual: [],
     patterns: {
@@ -233,9 +236,10 @@ function publicPeers(direction: 'ingress' | 'egress', setting: Setting): SmallCl
   }
 }
 
-export const smallClusters: readonly SmallCluster[] = [
+export const defaultClusters: readonly SmallCluster[] = [portRanges('port ranges', { platform: 'calico' }, true)]
+
+export const furtherClusters: readonly SmallCluster[] = [
   plainCalls({ platform: 'calico' }),
-  portRanges('port ranges', { platform: 'calico' }, true),
   addressBlocks('address blocks', { platform: 'calico' }),
   publicPeers('egress', { platform: 'calico' }),
   publicPeers('ingress', { platform: 'calico', showsPlugin: false }),

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
+import { deployment } from '../../../../test/support/cluster-sketch'
 import { workload } from '../../../../test/support/review'
 import { copyChange, judge } from '../../../../test/support/review-changes'
 import { write } from '../../../../test/support/review-repositories'
 import { withCode } from '../../../../test/support/routine-review'
-import { deployment, statedCluster } from '../../../../test/support/stated-cluster'
+import { statedCluster } from '../../../../test/support/stated-cluster'
 
 copyChange()
 

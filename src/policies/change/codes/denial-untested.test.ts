@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { deployment } from '../../../../test/support/cluster-sketch'
 import { closed, decisions, shop } from '../../../../test/support/stated-cases'
-import { deployment } from '../../../../test/support/stated-cluster'
 
 function egress(labels: string, peer: string, port: number): string {
   return `apiVersion: networking.k8s.io/v1

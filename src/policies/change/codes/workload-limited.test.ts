@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { changedQueue, queuePolicy } from '../../../../test/support/changed-queue'
-import { deployment } from '../../../../test/support/stated-cluster'
+import { deployment } from '../../../../test/support/cluster-sketch'
 
 const egress = (rules: string): string => queuePolicy(`policyTypes: [Egress], egress: [${rules}]`)
 const toWeb = '{to: [{podSelector: {matchLabels: {app: web}}}]}'

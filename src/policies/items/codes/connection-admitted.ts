@@ -17,6 +17,7 @@ import { parseTitledEnd } from '#policies/decisions/older-titles'
 import { canLoseAddress, overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { namespaceAt, ownersAt, storedEndsOf, successorsAt } from '#policies/decisions/stored-ends'
 import { admittedSetItems } from '#policies/items/admitted-sets'
+import type { ConnectionAdmitted } from '#policies/items/admitted-situation'
 import { closableParts, closesOneEnd } from '#policies/items/closable-parts'
 import type { ClosedPart } from '#policies/items/item'
 import { theInternet } from '#policies/needs/address-ranges'
@@ -43,18 +44,6 @@ import { isListedHere } from '../listing'
 import { accessOfParts } from '../part-access'
 import { distinct, keyOfPart, partsOf, prefixOf, rulesToClose } from '../rule-parts'
 import { type WideRule, wideRulesAdmitting } from '../wide-rules'
-import type { ExampleConnection } from './guarantee-violated'
-
-/** `pattern` is set if the rule is that of an allowed pattern. */
-export type ConnectionAdmitted = {
-  readonly kind: 'connection-admitted'
-  readonly count: number
-  readonly pattern?: string
-  /** Set for a denied set: one of its connections that gets through. */
-  readonly example?: ExampleConnection
-  /** Set if no choice can close it, because its rule admits other connections too. */
-  readonly needsHandEdit?: true
-}
 
 export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmitted>[] {
   const { decisions, needs, verdictOf, isAdmittedLater, laterUsesOf } = assessed

@@ -6,27 +6,20 @@ import type { Context } from '#diagnosis/context/context'
 import { canAllowName, canAllowPortRanges } from '#diagnosis/context/platform/plugin-view'
 import { classifyAddress } from '#flows/address'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
-import { denialsAround, isAllowedById } from '#policies/decisions/decided-needs'
+import { denialsAround, isInDeletedSet } from '#policies/decisions/decided-needs'
 import { titleOfDecision } from '#policies/decisions/decisions'
-import { isInSet, setOfNeed } from '#policies/decisions/denied-sets'
 import { formerProxyNeeds, idOfInternetOffer, itemId } from '#policies/decisions/ids'
-import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { isInDeniedNamespace } from '#policies/decisions/stored-ends'
-import { deniedNamespaceOf } from '#policies/items/sets-of-item'
 import { theInternet } from '#policies/needs/address-ranges'
 import { mostlyFails } from '#policies/needs/count-use'
-import { isClusterDns, isDnsOfEveryone } from '#policies/needs/dns-needs'
+import { isClusterDns } from '#policies/needs/dns-needs'
 import {
   addressesOf,
   hasOnlyFailed,
-  hasWorked,
   isDeclared,
   isGuessed,
   isPing,
-  isPrediction,
   isRecorded,
-  keyOfNeed,
   type Need,
   namespacesOf,
   needTitle,
@@ -38,14 +31,14 @@ import { countQuietDays, type Irregularity } from '#policies/needs/routine'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { type Blocked, blockedOf } from '#policies/standing/blocked'
 import type { ReviewSection } from '#wire/review-sections'
-import { blocking, type Choice, choice, type Risk } from '../choices'
+import { type Choice, choice, type Risk } from '../choices'
 import { blockedFact, cautionsOf, obstacleFacts, otherEndFacts, sharedSettingFacts } from '../denial-facts'
+import { denyChoices } from '../deny-choices'
 import { type Caution, declaredFacts, distinctValues, evidenceFacts, type Fact } from '../facts'
 import { alone, type Grouped, groupNeeds } from '../group-needs'
 import { irregularityOf, isUnexplained } from '../irregularity'
 import { type Item, withOnlyId } from '../item'
 import { canBeAllowed } from '../listing'
-import { risksOfDenial } from '../neighbor-servers'
 import { type Network, networkChoiceOf, networkFor } from '../network-offer'
 import { idOfOffer } from '../offer'
 import { guaranteeAgainstRule, guaranteeFacts, offeredPatternFacts } from '../pattern-facts'
@@ -61,7 +54,7 @@ import {
   tunnelRisks,
   unusualAdmitted,
 } from '../side-effects'
-import { callsMetadataServer, recordedProxiesOf, specialPeerFacts } from '../special-peers'
+import { specialPeerFacts } from '../special-peers'
 import { isUncertainAddress } from '../uncertain-addresses'
 
 export type ConnectionDenied = { readonly kind: 'connection-denied' }
@@ -87,11 +80,9 @@ export function deniedItem(assessed: Assessed, group: Grouped): Item<ConnectionD
 function itemOfGroup(assessed: Assessed, group: Grouped): Item<ConnectionDenied> {
   const { title, needs, widening, crowd } = group
   const traits = traitsOf(assessed, group)
-  const takenBy = group.needs.some(
-    (need) => isInDeniedNamespace(assessed, need) || denialsAround(assessed, need).length > 0,
-  )
-    ? undefined
-    : bulkWordOf(group, traits)
+  const needsOwnId = (need: Need): boolean =>
+    isInDeniedNamespace(assessed, need) || denialsAround(assessed, need).length > 0 || isInDeletedSet(assessed, need)
+  const takenBy = group.needs.some(needsOwnId) ? undefined : bulkWordOf(group, traits)
   const item: Item<ConnectionDenied> = {
     ...idsOf(assessed, group, takenBy),
     kind: 'denied',
@@ -355,61 +346,6 @@ function allowChoices(assessed: Assessed, { needs, widening }: Grouped, traits: 
   return widening.peer === theInternet.peer && widening.ports === undefined
     ? [choice('allow', { kind: 'allow-internet', port: needs[0].port }, [{ kind: 'data-can-leave' }, ...risks])]
     : [{ ...choice('allow', { kind: 'allow-range', admits: widening.text }, risks), isSuggested }]
-}
-
-function denyChoices(assessed: Assessed, group: Grouped, traits: Traits): readonly Choice[] {
-  const { needs, isScan, beganWithScan } = group
-  if (isDnsOfEveryone(needs)) return []
-  const isBlocked = traits.blocked.length > 0
-  // A denial deletes no rule here, and one can admit some of its pods or addresses, or the way past the Service.
-  const keepsWorking = (need: Need): boolean =>
-    (need.target.owner !== undefined || (need.target.kind === 'name' && !isGuessed(need))) &&
-    assessed.verdictOf(need).isPartlyAllowed
-  const inside = allowedInsideDenial(assessed, group)
-  const hasRule = (need: Need): boolean => allowedLinesOfNeed(assessed, need).some(({ hasNoRule }) => !hasNoRule)
-  const staying = inside.filter((need) => isAllowedById(assessed, need)).map(needTitle)
-  const others = inside.filter((need) => !isAllowedById(assessed, need))
-  if (
-    !isScan &&
-    (needs.some(keepsWorking) ||
-      others.some((need) => need.target.kind !== 'name' && !hasRule(need) && !isOfPattern(assessed, need)))
-  )
-    return [choice('deny', { kind: 'mark-unwanted' })]
-  const cut = others.filter(hasRule).map(needTitle)
-  const risks: readonly Risk[] = [
-    ...risksOfDenial(assessed, needs),
-    ...(staying.length === 0 ? [] : [{ kind: 'stays-open', connections: staying } as const]),
-    ...(cut.length === 0 ? [] : [{ kind: 'cuts-others', connections: cut } as const]),
-  ]
-  const proxies = needs.length === 1 ? recordedProxiesOf(assessed, needs[0]) : []
-  if (proxies.length > 0)
-    return [{ ...choice('deny', { kind: 'block-connections', count: 1, isBlocked, proxies }), isSuggested: true }]
-  // Only the owner can tell a rare call from an intruder's. So a call that works is blocked by default only if an intruder wants it.
-  const isSuspect = beganWithScan === true || !needs.some(hasWorked) || needs.every(callsMetadataServer)
-  const isUnwanted = isScan === true || (isSuspect && risks.length === 0)
-  const isSuggested = !isBlocked && traits.isUnexplained && isUnwanted
-  return [{ ...blocking(traits.isWide ? 1 : needs.length, isBlocked), risks, isSuggested }]
-}
-
-/** Returns the other allowed needs inside the sets of a group, or inside the namespace that stands for its server. */
-function allowedInsideDenial(view: Assessed, { needs, widening }: Grouped): readonly Need[] {
-  const sets = distinctValues(needs.flatMap((need) => setOfNeed(need, widening) ?? []))
-  const ofNamespaces = needs.filter((need) => deniedNamespaceOf(view, need) !== undefined)
-  if (sets.length + ofNamespaces.length === 0) return []
-  const isInNamespace = (need: Need, wide: Need): boolean =>
-    keyOfNeed({ ...need, target: wide.target }) === wide.key &&
-    need.target.owner?.namespace === deniedNamespaceOf(view, wide)
-  return view.needs.filter(
-    (need) =>
-      (sets.some((set) => isInSet(view, set, need)) || ofNamespaces.some((wide) => isInNamespace(need, wide))) &&
-      !needs.includes(need) &&
-      !isPrediction(need) &&
-      view.standingOf(need) === 'allowed',
-  )
-}
-
-function isOfPattern(view: Assessed, need: Need): boolean {
-  return patternsWith(view, 'allow').some(({ pattern }) => overlapsNeed(view, pattern, need))
 }
 
 /** Returns an item about cluster DNS without its denial, for a namespace whose coming default deny allows DNS for every pod. */

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { type ClusterSketch, deployment, statedCluster } from '../../../../test/support/stated-cluster'
+import { type ClusterSketch, deployment } from '../../../../test/support/cluster-sketch'
+import { statedCluster } from '../../../../test/support/stated-cluster'
 
 const shop: ClusterSketch = { workloads: ['shop/web', 'shop/api'], calls: [['shop/web', 'shop/api', 8080]] }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
+import type { Call } from '../../../../test/support/cluster-sketch'
 import { copyOfCase } from '../../../../test/support/review-copy'
-import { type Call, statedCluster } from '../../../../test/support/stated-cluster'
+import { statedCluster } from '../../../../test/support/stated-cluster'
 
 function openFailover() {
   const copy = copyOfCase('failover', 'test/review-files/months')

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { type Call, deployment, statedCluster } from '../../../../test/support/stated-cluster'
+import { type Call, deployment } from '../../../../test/support/cluster-sketch'
+import { statedCluster } from '../../../../test/support/stated-cluster'
 
 const others = ['shop/web', 'shop/db', 'shop/mail', 'store/till']
 const early = [1, 2, 3, 4, 5, 6, 7]

@@ -1,0 +1,14 @@
+/** Every sequence of three commands, in the cluster with ranges of ports. `--all` has the other clusters. */
+import { expect, test } from 'vitest'
+import { checkSequences, printFault } from '../simulation/sequences/check-sequences'
+import { defaultClusters } from '../simulation/sequences/small-clusters'
+
+test.each(defaultClusters)(
+  '$name: the files agree with the rule of precedence',
+  { timeout: 1_800_000 },
+  async (cluster) => {
+    const { sequences, faults } = await checkSequences(cluster, 3)
+    expect(faults.map(printFault)).toEqual([])
+    expect(sequences).toBeGreaterThan(1000)
+  },
+)
