@@ -16,6 +16,7 @@ import { benchCrawler, benchManyNames, benchShortLivedPods } from './bench-crowd
 import { benchDailyJob } from './bench-daily'
 import { benchDatapath } from './bench-datapath'
 import { benchDecisions } from './bench-decisions'
+import { benchDenials } from './bench-denials'
 import { benchDependencies } from './bench-dependencies'
 import { benchEnforcement } from './bench-enforcement'
 import { benchEventDelay } from './bench-event-delay'
@@ -273,6 +274,7 @@ const benches = {
   ledger: () => benchLedger(isQuick ? 2 : 10, directory, say),
   change: () => benchChange(isQuick ? 10 : 100, Math.min(rounds, 3), directory),
   decisions: () => benchDecisions(Math.min(rounds, 3), directory),
+  denials: () => benchDenials(isQuick ? 200 : 2000, Math.min(rounds, 3), directory),
   names: () => benchManyNames(5000, Math.min(rounds, 3), directory),
   crawler: () => benchCrawler(isQuick ? 5000 : 50_000, Math.min(rounds, 3), directory),
   'short-lived': () => benchShortLivedPods(isQuick ? 5000 : 100_000, Math.min(rounds, 3), directory),
