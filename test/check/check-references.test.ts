@@ -248,10 +248,10 @@ test.each([
 test.each([
   ['ports: []', ''],
   [
-    'env: [{name: URL, value: "https://pay.example.com"}]',
+    'env: [{name: URL, value: "postgres://db.example.com"}]',
     'error check.dependency-blocked, warning policy.isolates-by-accident',
   ],
-  ['env: [{name: DOCS_URL, value: "https://docs.example.com"}]', 'warning policy.isolates-by-accident'],
+  ['env: [{name: URL, value: "https://pay.example.com"}]', 'warning policy.isolates-by-accident'],
 ])('Egress in policyTypes without rules, for a container with %s, gives %j', async (container, expected) => {
   const rule = policy('client', '{podSelector: {}, policyTypes: [Ingress, Egress], ingress: [{}]}')
   expect(problems(await check(client(container) + rule))).toBe(expected)

@@ -59,8 +59,17 @@ describe('check, for a host that a setting names', () => {
   test.each([
     ['no rule is meant to allow it', [onlyServices]],
     ['the DNS rules are the list of allowed names', [onlyServices, { toFQDNs: [{ matchPattern: '*' }] }]],
-  ])('fails if %s', async (_, egress) => {
-    expect((await check(egress)).code).toBe(1)
+  ])('passes if %s', async (_, egress) => {
+    expect((await check(egress)).code).toBe(0)
+  })
+
+  test.each([
+    ['the name', { matchName: 'rates.example.com' }, 1],
+    ['its whole domain', { matchPattern: '*.example.com' }, 0],
+  ])('a rule on another port for %s', async (_, name, status) => {
+    const rule = { toFQDNs: [name], toPorts: [{ ports: [{ port: '8443', protocol: 'TCP' }] }] }
+    const { code, text } = await check([dnsFor('*'), rule])
+    expect(code, text).toBe(status)
   })
 })
 

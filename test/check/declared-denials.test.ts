@@ -51,7 +51,7 @@ const sending = (...rules: readonly object[]): object =>
   networkPolicy(till, { policyTypes: ['Egress'], egress: [dns, ...rules] })
 const scrapePolicies = [admitting(podsOf(stock)), admitting(podsOf(prometheus))] as const
 const callPolicies = [admitting(podsOf(stock)), admitting(podsOf(till))] as const
-const egressPolicies = [sending(), sending({ ports: [{ port: 443 }] })] as const
+const egressPolicies = [sending(), sending({ ports: [{ port: 5432 }] })] as const
 
 test.each([
   [
@@ -67,19 +67,19 @@ test.each([
   ['a scrape annotation', [...scraper, ...deployment(stock).map(annotated)], scrapePolicies],
   ['a ClusterIP', calling('http://10.43.2.5:7000'), callPolicies],
   ['the address of a pod', calling('http://10.42.2.5:7000'), callPolicies],
-  ['an external address', calling('https://198.51.100.9'), egressPolicies],
-  ['an external name', calling('https://pay.example.com'), egressPolicies],
+  ['an external address', calling('postgres://198.51.100.9'), egressPolicies],
+  ['an external name', calling('db.example.com:5432'), egressPolicies],
   [
     'an external name without any egress',
-    calling('https://pay.example.com'),
+    calling('db.example.com:5432'),
     [networkPolicy(till, { policyTypes: ['Egress'] }), egressPolicies[1]],
   ],
   ['a Service in a file', inFile('http://stock:7000'), callPolicies],
   ['a ClusterIP in a file', inFile('http://10.43.2.5:7000'), callPolicies],
   ['an external database in a file', inFile('postgres://db.example.com/shop'), [sending(), sending({})]],
   ['a Service in an imported ConfigMap', imported('http://stock:7000'), callPolicies],
-  ['an external name in an imported ConfigMap', imported('https://pay.example.com'), egressPolicies],
-  ['an external address in an imported ConfigMap', imported('https://198.51.100.9'), egressPolicies],
+  ['an external name in an imported ConfigMap', imported('postgres://db.example.com'), egressPolicies],
+  ['an external address in an imported ConfigMap', imported('198.51.100.9:5432'), egressPolicies],
   [
     'a ConfigMap that two workloads import',
     [...imported('http://stock:7000'), ...deployment(kiosk, { spec: imports })],
@@ -114,27 +114,27 @@ test.each([
 
 describe('check passes for an address that the pod may never call', () => {
   test.each([
-    'DOCS_URL',
-    'SUPPORT_URL',
-    'PUBLIC_URL',
-    'BASE_URL',
-    'FRONTEND_URL',
-    'GF_SERVER_ROOT_URL',
-    'OAUTH_REDIRECT_URI',
-    'OAUTH_CALLBACK_URL',
-    'CORS_ORIGIN',
-    'CORS_ALLOWED_ORIGINS',
-    'OIDC_ISSUER',
-  ])('%s', async (name) => {
-    for (const url of ['https://www.example.com/a', 'https://198.51.100.9/a'])
+    'https://www.example.com/a',
+    'http://www.example.com:8080',
+    'wss://www.example.com',
+    'www.example.com:443',
+    'https://81.2.69.9/a',
+    'http://81.2.69.9:3000',
+  ])('%s is only not checked', async (url) => {
+    for (const objects of [calling(url), imported(url)])
       for (const policy of [sending(), networkPolicy(till, { policyTypes: ['Egress'] })]) {
-        const { code, text } = await checkOf([...platform(), ...deployment(till, { env: { [name]: url } }), policy])
-        expect(code, text).toBe(0)
+        const { run } = withScratch({ 'cluster.yaml': [...platform(), ...objects, policy] })
+        const { code, out } = await run('check --from @cluster.yaml -o json')
+        expect(code, out).toBe(0)
+        expect(out).not.toContain('check.dependency-blocked')
+        expect(out).toMatch(/whether \w+ store\/\S+ needs (?:www.example.com|81.2.69.9), because/)
       }
   })
 
   test.each([
     ['a link in a file', [...inFile('https://www.example.com/schema'), sending()]],
+    ['a link with a port in a file', [...inFile('https://www.example.com:8443/schema'), sending()]],
+    ['a host without a port', [...deployment(till, { env: { KC_HOSTNAME: 'sso.example.com' } }), sending()]],
     ['an IP address as a link in a file', [...inFile('https://198.51.100.9/schema'), sending()]],
     [
       'a Service as an issuer',
@@ -150,9 +150,31 @@ describe('check passes for an address that the pod may never call', () => {
   })
 })
 
-test('a setting that only ends like one for a link states a call', async () => {
-  const client = deployment(till, { env: { PAYMENTS_BASE_URL: 'https://pay.example.com' } })
-  expect((await checkOf([...platform(), ...client, sending()])).code).toBe(1)
+describe.each(['stats.example.com', '81.2.69.9', '10.50.0.5'])('the protocol of a call to %s', (host) => {
+  test.each([
+    ['', 'UDP', 0],
+    ['', 'TCP', 0],
+    ['', 'SCTP', 1],
+    ['udp://', 'TCP', 1],
+    ['redis://', 'UDP', 1],
+  ])('with the scheme "%s" and a rule for %s', async (scheme, protocol, status) => {
+    const policy = sending({ ports: [{ port: 8125, protocol }] })
+    const { code, text } = await checkOf([...platform(), ...calling(`${scheme}${host}:8125`), policy])
+    expect(code, text).toBe(status)
+  })
+})
+
+test.each([
+  ['one of its ports', {}, 9102, 0],
+  ['none of its ports', {}, 9999, 1],
+  ['another port than the annotated one', { 'prometheus.io/port': '9102' }, 7000, 1],
+])('a scrape of a pod that allows %s', async (_title, more, port, status) => {
+  const containers = [{ name: 'app', image: 'app:1', ports: [{ containerPort: 7000 }, { containerPort: 9102 }] }]
+  const pod = deployment(stock, { spec: { containers } })[1] as { readonly metadata: object }
+  const metadata = { ...pod.metadata, annotations: { 'prometheus.io/scrape': 'true', ...more } }
+  const policy = networkPolicy(stock, { ingress: [{ from: [podsOf(prometheus)], ports: [{ port }] }] })
+  const { code, text } = await checkOf([...platform(), ...scraper, { ...pod, metadata }, policy])
+  expect([code, text.includes('cannot scrape')], text).toEqual([status, status === 1])
 })
 
 describe('missing input', () => {

@@ -20,7 +20,7 @@ const client = workload('web', { container: { env: [{ name: 'API_URL', value: 'h
 
 test.each([
   ['allowed', { ports: [{ port: 443 }] }, 'ok', /^$/],
-  ['denied', dns, 'failed', /^$/],
+  ['denied', dns, 'unknown', /^whether Deployment shop\/web needs pay.example.com, because .* allows no egress to/],
   ['undecided', { to: [{ ipBlock: { cidr: '192.0.2.0/24' } }] }, 'unknown', /address of pay.example.com is not known$/],
 ])('check and explain agree on a declared external call that is %s', (_title, rule, status, notChecked) => {
   const egress = policy('web', { podSelector: app('web'), policyTypes: ['Egress'], egress: [dns, rule] })
@@ -29,7 +29,7 @@ test.each([
   expect(answer.dependencies).toMatchObject([{ name: 'pay.example.com:443', status }])
   expect(declaredMap(context, []).edges).toMatchObject([{ verdict: status === 'ok' ? 'allowed' : 'unknown' }])
   const result = runWithProgress(checkCluster(context))
-  expect(result.status).toBe(status === 'failed' ? status : 'ok')
+  expect(result.status).toBe('ok')
   expect(result.notChecked?.join() ?? '').toMatch(notChecked)
 })
 

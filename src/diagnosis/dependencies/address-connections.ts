@@ -11,6 +11,7 @@ import { isFromManifest, type Pod } from '#objects/model/pod'
 import { type Service, serviceAddresses } from '#objects/model/service'
 import { connectionsOf, type DeclaredConnection } from './declared-connections'
 import type { Dependency, Resolution } from './dependency'
+import { resolveEitherProtocol } from './either-protocol'
 import { resolveDependency } from './resolve-dependency'
 import { addressDependencies } from './sources/settings'
 import { protocolOf } from './stages/port'
@@ -30,7 +31,9 @@ export const addressResolutionsOf = memoizePerObjects((context): readonly Resolu
     const owner = endpointOfIp(preparedPoliciesOf(context).base, ip)
     const isRealNode = owner.kind === 'node' && !owner.node.meta.assumed.includes('*')
     const direct = [callee.kind === 'pod' ? callee : isRealNode ? owner : ({ kind: 'address', ip } as const)]
-    return resolveDependency(context, { ...dependency, port, protocol, direct })
+    // A host port has its own protocol.
+    const call = { ...dependency, port, direct, ...(dependency.entrance && { protocol }) }
+    return resolveEitherProtocol(call, (one) => resolveDependency(context, one))
   })
 })
 

@@ -26,6 +26,7 @@ import { keyOf } from '#objects/model/meta'
 import { serviceAddresses } from '#objects/model/service'
 import { autopathFix, describeAutopath, storedNameOf } from './autopath'
 import type { Backend, Denial, Dependency, Resolution } from './dependency'
+import { resolveEitherProtocol } from './either-protocol'
 import { queriedName } from './look-up'
 import { namesOwnRoute } from './own-service'
 import { podOfSet } from './pod-sets'
@@ -48,7 +49,7 @@ export function externalDenialOf(context: Context, resolution: Resolution): Deni
   if (policyIndex.policies.length === 0 || namesOwnRoute(context.cluster, resolution)) return undefined
   const subject = classOf(policyIndex, { kind: 'pod', pod: podOfSet(client.workload) })
   if (policiesSelecting(policyIndex, 'egress', subject).policies.length === 0) return undefined
-  const { outcome } = withPublicAddress(context, resolution.dependency)
+  const { outcome } = resolveEitherProtocol(resolution.dependency, (one) => withPublicAddress(context, one))
   return outcome.kind === 'denied' ? outcome : undefined
 }
 

@@ -242,8 +242,8 @@ ruleTable(addressesRule, [
   ],
   [
     'no egress at all is one denial of an external name',
-    [egress('web'), web('https://pay.example.com')],
-    ['error check.dependency-blocked Deployment shop/web | policy from web to pay.example.com:443'],
+    [egress('web'), web('postgres://db.example.com')],
+    ['error check.dependency-blocked Deployment shop/web | policy from web to db.example.com:5432'],
   ],
   [
     'no egress at all may be meant for a link',

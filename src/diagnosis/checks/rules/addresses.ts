@@ -64,6 +64,7 @@ export const addressesRule = defineRule({
       denial: externalDenialOf(scope.context, resolution),
     }))
     const proven = provenFailures(
+      scope.context,
       resolutions,
       (one) => one.outcome.kind === 'denied' || (one.blockedQuery ?? externalDenial(one).denial) !== undefined,
     )
@@ -74,13 +75,11 @@ export const addressesRule = defineRule({
       yield* proxyNotes(resolution)
       const isProven = proven.has(resolution)
       const isChecked = isProven || doubt === undefined
-      const denial = isChecked ? externalDenial(resolution).denial : undefined
+      const denial = isProven ? externalDenial(resolution).denial : undefined
       const faults = [
         // A policy that allows no egress at all also denies the connection, which says more.
-        isChecked && !(isProven && denial) ? blockedQuery(scope, resolution) : undefined,
-        denial && (isProven || !resolution.blockedQuery)
-          ? deniedExternalCall(scope, resolution, denial, isProven)
-          : undefined,
+        isChecked && !denial ? blockedQuery(scope, resolution) : undefined,
+        denial && deniedExternalCall(scope, resolution, denial),
         faultOfAddress(scope, resolution, workload, isProven),
       ]
       for (const fault of faults) {
@@ -141,11 +140,10 @@ function blockedQuery(scope: Scope, resolution: Resolution): Fault | undefined {
   }
 }
 
-/** Only a note if the pod may never call the address. */
-function deniedExternalCall({ context }: Scope, resolution: Resolution, denial: Denial, isProven: boolean): Fault {
+function deniedExternalCall({ context }: Scope, resolution: Resolution, denial: Denial): Fault {
   return {
     ...inSetting(resolution, describeOutcome(resolution, denial)),
-    proof: isProven ? denialProof(context).proof : 'possible',
+    proof: denialProof(context).proof,
     breaks: [connectionsOf(resolution, 'policy')],
     seenIn: 'client',
   }

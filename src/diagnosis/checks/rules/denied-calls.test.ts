@@ -19,9 +19,10 @@ ruleTable(deniedCallsRule, [
   ['an allowed ClusterIP', [api, calling('http://10.96.0.80'), admit('api', 'web')], []],
   [
     'a denied external address',
-    [calling('https://198.51.100.9'), egress('web', toDns)],
-    [`${blocked} Deployment shop/web | policy from web to 198.51.100.9:443`],
+    [calling('redis://198.51.100.9'), egress('web', toDns)],
+    [`${blocked} Deployment shop/web | policy from web to 198.51.100.9:6379`],
   ],
+  ['a public address that can be a link', [calling('https://81.2.69.9'), egress('web', toDns)], []],
   [
     'a private address, which can be a Service that the manifests lack',
     [calling('https://10.100.7.7'), egress('web', toDns, toApp('api'))],

@@ -1,6 +1,7 @@
 /** Reports the denied calls that name no Service: those to an IP address in a setting, and the scrapes of Prometheus. */
 
 import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
 import { type Ip, printIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import { connectionsOf } from '#diagnosis/checks/breaks'
@@ -36,15 +37,17 @@ export const deniedCallsRule = defineRule({
   *run(scope, earlier) {
     const { context } = scope
     const fails = ({ outcome }: Resolution): boolean => outcome.kind === 'denied' || outcome.kind === 'not-forwarded'
-    for (const resolution of provenFailures(addressResolutionsOf(context), fails))
+    for (const resolution of provenFailures(context, addressResolutionsOf(context), fails))
       yield* deniedAddress(scope, resolution)
     if (preparedPoliciesOf(context).base.policies.length === 0) return
     const hasMonitors = platformObjectsOf(context.cluster, 'monitor').length > 0
-    for (const connection of [
-      ...(hasMonitors ? declaredConnectionsOf(context) : []),
-      ...scrapeConnections(context.cluster),
-    ])
+    for (const connection of hasMonitors ? declaredConnectionsOf(context) : [])
       yield* deniedScrape(scope, connection, earlier)
+    // Without a port annotation Prometheus tries every declared port, and any one of them can serve the metrics.
+    for (const ports of groupBy(scrapeConnections(context.cluster), keyOfScrape).values()) {
+      const faults = ports.map((connection) => deniedScrape(scope, connection, earlier))
+      if (faults.every((ofPort) => ofPort.length > 0)) yield* faults.flat()
+    }
   },
 })
 
@@ -101,6 +104,12 @@ function mayAllowBackend({ action, peers, ports }: PolicyRule, ip: Ip, port: num
   const isExternal = (peer: PeerMatch): boolean =>
     peer.kind === 'names' || (peer.kind === 'addresses' && peer.except.some((range) => containsIp(range, ip)))
   return peers === 'any' || !peers.every(isExternal)
+}
+
+/** The same for all ports that one annotation makes one Prometheus try on a pod. */
+function keyOfScrape({ caller, callee, resolution }: DeclaredConnection): string {
+  const pods = [...(caller.kind === 'scraper' ? caller.pods : []), ...(callee.kind === 'pod' ? [callee.pod] : [])]
+  return [printRef(refOf(resolution.dependency.from)), ...pods.map(({ meta }) => keyOf(meta))].join(' ')
 }
 
 /** Prometheus connects to each pod. With several of them, the scrape is denied only if it is for all. */
