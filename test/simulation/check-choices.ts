@@ -235,7 +235,8 @@ function isDescribedBy({ kind, names, namespaces, labels }, end: End): boolean {
   return namespaces.some((namespace) => namesEnd(`${namespace}/${selector}`, end))
 }
 
-function mayClose({ attempts }: Session, { item, choice }: Decision, probe: Connection): boolean {
+function mayClose(session: Session, { item, choice }: Decision, probe: Connection): boolean {
+  const { attempts } = session
   if (removing.includes(choice.effect.kind)) return !isLookup(probe)
   if (choice.verb !== 'deny') return false
   const { client, server, port } = probe
@@ -244,7 +245,10 @@ function mayClose({ attempts }: Session, { item, choice }: Decision, probe: Conn
   const alike = isOfFuturePod
     ? attempts.filter((one) => one.server.address === server.address && one.port === port)
     : []
-  return [probe, ...alike].some((connection) => hasConnection(item, connection))
+  // The rule of a group loses what is denied to one member, and a later member has no line of its own.
+  const hasFuturePod = [client, server].some((end) => end.kind === 'pod' && end.workload === undefined)
+  const ofMembers = hasFuturePod ? forEachMember(session, groupsOf(session.review), probe) : []
+  return [probe, ...alike, ...ofMembers].some((connection) => hasConnection(item, connection))
 }
 
 /** Notes what the user now expects to fail, and what READY no longer promises. */

@@ -279,6 +279,8 @@ const retypings: readonly ((text: string) => string)[] = [
 async function retypeDecisions(session: Session, random: Random): Promise<void> {
   const outcome = (): string =>
     `${session.review.status} ${session.review.items.map(({ id, code }) => `${code} ${id}`).sort()}`
+  // The output of a command that only restores a blocked connection has no other item.
+  await session.refresh()
   const before = outcome()
   const retype = random.pickFrom(retypings)
   session.log.push(`# The user edits the decisions: ${retype}`)

@@ -1,11 +1,14 @@
 /** Tests whether two values of access share a connection. */
 
+import { printIp } from '#base/ip'
 import { prefixesOverlap } from '#base/prefix'
 import { subtractPrefixes } from '#base/subtract-prefixes'
+import { classifyAddress } from '#flows/address'
 import { coversSelector } from '#network/policy/lint/covers'
 import type { Access, AccessEnd, AccessPort } from './access'
 import { blocksOf, selectAll } from './access'
 import { containsPorts } from './beyond'
+import { isOneAddress } from './index-access'
 import { negate, requirementsOf } from './subtract-pods'
 
 /** False only if the two are certain to share no connection. */
@@ -36,6 +39,16 @@ export function sharesAddresses(first: AccessEnd, second: AccessEnd): boolean {
       const narrower = block.cidr.length > other.cidr.length ? block.cidr : other.cidr
       return subtractPrefixes(narrower, [...block.except, ...other.except]).length > 0
     }),
+  )
+}
+
+/** The blocks of the public clients have the link-local addresses too. A client with such an address, such as the probes of ambient mode, is not public. */
+export function isLinkLocalBesidePublic(client: AccessEnd, denied: readonly AccessEnd[]): boolean {
+  return (
+    client.kind === 'range' &&
+    isOneAddress(client) &&
+    classifyAddress(printIp(client.cidr.ip)) !== 'internet' &&
+    denied.some((end) => end.kind === 'range' && end.cidr.length === 0 && end.except.length > 0)
   )
 }
 

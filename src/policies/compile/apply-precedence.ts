@@ -12,7 +12,7 @@ import { deniesSet, isNamedByPerson } from '#policies/access/access-line'
 import { printAccessSet } from '#policies/access/access-text'
 import { containsEnd, containsPorts, isSameEnd, isStrictlyWithin } from '#policies/access/beyond'
 import { isOneAddress } from '#policies/access/index-access'
-import { sharesAddresses, sharesPorts } from '#policies/access/overlap'
+import { isLinkLocalBesidePublic, sharesAddresses, sharesPorts } from '#policies/access/overlap'
 import { addressesWithout, portsWithout } from '#policies/access/subtract-access'
 import { asMemberOf } from '#policies/access/subtract-pods'
 import type { RuleForm } from './permit-forms'
@@ -69,6 +69,7 @@ function isOfGroupForEveryone(form: RuleForm): boolean {
 function canLose(form: RuleForm, denial: AccessLine): boolean {
   const [{ facts }] = form.permits
   if (form.home.kind === 'host' || form.lookup !== undefined || facts.by === 'platform') return false
+  if (isLinkLocalBesidePublic(form.client, denial.clients)) return false
   if (form.grouped.length > 0) return true
   if (deniesSet(denial)) return !(isNamedByPerson(facts) && isStrictlyWithin(form, accessIn(denial)))
   // The same selectors under another id are another connection, which no policy can tell from the denied one.

@@ -140,6 +140,15 @@ test("a group's rule for any client loses the port on which a member is denied p
   expect(rulesOf('ingress', rows)).toEqual(['everyone -> shop/app=cold,role=search on 9200'])
 })
 
+test('a denial of public clients leaves the probes of ambient mode open', () => {
+  const probes = '169.254.7.127/32 -> shop/app=hot on 9200'
+  const rows = [
+    `allow 00000001 ${probes} | by=bulk server=Deployment/hot`,
+    'deny 00000002 0.0.0.0/0,!10.0.0.0/8 or entity:world -> shop/app=hot on 9200 | by=pattern',
+  ]
+  expect(rulesOf('ingress', rows)).toEqual([probes])
+})
+
 describe('a port inside an allowed range', () => {
   const around = (range) =>
     withIds([

@@ -9,7 +9,7 @@ import { accessOf } from '#policies/access/access-of'
 import { printAccess, printAccessSet } from '#policies/access/access-text'
 import { beyond, containsEnd, containsPorts, isSameEnd, isStrictlyWithin, within } from '#policies/access/beyond'
 import { isOneAddress } from '#policies/access/index-access'
-import { sharesAddresses, sharesPorts } from '#policies/access/overlap'
+import { isLinkLocalBesidePublic, sharesAddresses, sharesPorts } from '#policies/access/overlap'
 import { asMemberOf } from '#policies/access/subtract-pods'
 
 export type GatedLines = { readonly policies: readonly EditablePolicy[]; readonly lines: readonly AccessLine[] }
@@ -67,7 +67,7 @@ function mayStay(line: AccessLine, access: Access, denial: AccessLine): boolean 
   const hasOtherPods = accessSides.some(
     (side) => access[side].kind === 'pods' && !holes.some((hole) => isSameEnd(hole[side], access[side])),
   )
-  if (hasOtherPods || line.by === 'platform') return true
+  if (hasOtherPods || line.by === 'platform' || isLinkLocalBesidePublic(access.client, denial.clients)) return true
   const peer = access.client.kind === 'pods' ? access.server : access.client
   const hasBlock = blocksOf(peer).length > 0 && !isOneAddress(peer)
   // A pattern loses only addresses, and never all of them.

@@ -5,6 +5,7 @@ import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
 import { allowedBy, namespacesOfLine } from '#policies/access/access-line'
 import { within } from '#policies/access/beyond'
+import { beforeAnyDecision } from '#policies/assessment/assess-cluster'
 import { type Assessed, hasDefaultDeny, isHeld, viewOf, viewOfPolicy } from '#policies/assessment/namespace-view'
 import { markedAccessIn } from '#policies/assessment/workspace'
 import { rulesServingIn } from '#policies/assessment/written-rules'
@@ -52,7 +53,15 @@ export function partsToBlock(
       .map(keyOfPart),
   )
   const parts = all.filter((part) => !shared.has(keyOfPart(part)) && !refused.includes(part) && !isLocked(view, part))
-  return { parts, isEnough: parts.length > 0 && parts.length === all.length }
+  const isWhole = parts.length > 0 && parts.length === all.length
+  return { parts, isEnough: isWhole && !staysOpenByHand(view, item.connections, parts) }
+}
+
+/** True if handwritten rules admit a connection too, and none of them is among the parts to delete. */
+export function staysOpenByHand(view: Assessed, connections: readonly Need[], parts: readonly RulePart[]): boolean {
+  if (accessOfParts(view.workspace, parts).some(({ isHandwritten }) => isHandwritten)) return false
+  const { verdictOf } = beforeAnyDecision(view.assessment)
+  return connections.some((need) => verdictOf(need).kind === 'allowed')
 }
 
 /** True if the ranges that admit an address can leave it out, and lose nothing else. */

@@ -101,7 +101,9 @@ function changesOf(view: Assessed, lines: NamespaceLines, withdrawal: Withdrawal
   if (item.kind === 'denied')
     return [...ofSets, { ...withdrawConnections(view, lines, { ...single, parts }, isDenial), denials }]
   const ofRules = withdrawParts(view, parts)
-  if (item.kind !== 'unused') return [{ ...ofRules, denials }]
+  // A group has lines for a call that only handwritten rules admit for its present members.
+  const ofDenied = lines.permits.filter(({ facts }) => denials.some(({ id }) => id === facts.id))
+  if (item.kind !== 'unused') return [{ ...ofRules, permits: ofDenied, denials }]
   // Nothing has used the rules that an unused one covers either.
   return [
     { ...ofRules, permits: within(lines.permits, accessOfParts(view.workspace, parts)).filter(isOfOneConnection) },

@@ -14,6 +14,7 @@ import { linesWithId } from '#policies/decisions/stored-ends'
 import { portRangeOf, waitIdOfRange, waitOf } from '#policies/decisions/waits'
 import { firstDaysOfBulkRules } from '#policies/files/older-rules'
 import { accessOfParts } from '#policies/items/part-access'
+import { staysOpenByHand } from '#policies/items/waiting-parts'
 import { theInternet } from '#policies/needs/address-ranges'
 import { countUse } from '#policies/needs/count-use'
 import { statedCallOf, statedGroupsOf, trafficOfGroup, trafficOfMember } from '#policies/needs/group-calls'
@@ -141,7 +142,10 @@ function bulkItem(view: Assessed, need: Need): Item<ConnectionUndecided> {
     newTraffic: undefined,
     section: 'suspicious',
     situation: { kind: 'connection-undecided', wasListed: false, wasTakenInBulk: true },
-    choices: [acceptance, blocking(1, false)],
+    choices: [
+      acceptance,
+      staysOpenByHand(view, [need], []) ? choice('deny', { kind: 'mark-unwanted' }) : blocking(1, false),
+    ],
   }
 }
 
