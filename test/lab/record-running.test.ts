@@ -14,11 +14,14 @@ import { eventually } from './eventually'
 import type { LabProcess } from './host'
 import { printedCommands } from './shop/printed-commands'
 import { type BareShop, shopFile, startBareShop } from './shop/shop-lab'
+import { startPrometheus } from './start-prometheus'
 
 const patienceMs = 180_000
 const patiently = { timeout: patienceMs, interval: 1000 }
 const clients = ['audit', 'billing', 'export', 'teller']
 const idleCall = 'bank/billing → bank/store:6379'
+/** A gap begins at the last report of an agent, which can precede its stop. */
+const lastReportMicros = 10_000_000
 
 let shop: BareShop
 
@@ -204,17 +207,19 @@ describeLab('portolan record in a cluster that is already running', () => {
     await expect.poll(leftJobs, patiently).toBe('')
   })
 
-  test("reused addresses and a restart of the chart's agents cause no item, Event or alert", async () => {
+  test("reused addresses and a restart of the chart's agents cause no Event or alert, and no item but the gap", async () => {
     const release = await installChart(shop.lab)
     const token = await release.token('read')
     const broker = brokerReader(release.brokerUrl, token)
-    const review = async () => {
+    const query = startPrometheus(shop.lab, `http://${release.broker.pod.ip}:8090`, token)
+    const review = async (): Promise<{ status: unknown; items: Json[] }> => {
       const { status, stdout } = await run('portolan policy review policies -n bank --broker -o json')
-      return [status, JSON.parse(stdout).items.map(({ title }: Json) => title)]
+      return { status, items: JSON.parse(stdout).items }
     }
     await expect.poll(() => broker.counts('namespace=bank&port=5432'), patiently).not.toEqual({})
-    await expect.poll(review, patiently).toEqual([0, expect.anything()])
-    const [, before] = await review()
+    await expect.poll(review, patiently).toMatchObject({ status: 0 })
+    const before = await review()
+    await expect.poll(() => query('portolan_traffic_review_up == 1'), patiently).toHaveLength(1)
     expect(await mustRun('portolan flows -n bank --context lab')).toContain('5432')
     expect((await run('portolan status --context other')).output).toContain('other')
     // Without its interface, a pod cannot close its connections, and their entries stay established.
@@ -230,6 +235,7 @@ describeLab('portolan record in a cluster that is already running', () => {
       await release.agent(name).stop()
       await release.agent(name).start()
     }
+    const runningAt = Date.now() * 1000
     const reread = async () =>
       (await broker.agents()).map(({ startedAt = 0, openConnections }) => startedAt > restartedAt && openConnections)
     await expect.poll(reread, patiently).toEqual(['read', 'read'])
@@ -239,10 +245,39 @@ describeLab('portolan record in a cluster that is already running', () => {
     await expect.poll(async () => (await applied()).time > reviewedAt, patiently).toBe(true)
     expect(await applied()).toMatchObject({ blocked: [], notEnforced: [], breaches: [] })
     expect(JSON.stringify(await broker.flows('namespace=bank'))).not.toContain('next-node')
-    // On a busy machine, the restart of an agent lasts long enough to leave a real gap.
-    const [, after] = await review()
-    expect(after.filter((title: string) => !title.startsWith('a gap in the record'))).toEqual(before)
-    const { items } = await shop.lab.api('GET', '/api/v1/namespaces/bank/events')
+
+    // Nothing is captured while an agent is down. That is a real gap, and more than the tolerated 1% of so short a record.
+    const after = await review()
+    const isGap = ({ facts }: Json): boolean => facts[0].lack === 'gap'
+    const titlesOf = (items: readonly Json[]) => items.map(({ title }) => title)
+    expect(titlesOf(after.items.filter((item) => !isGap(item)))).toEqual(titlesOf(before.items))
+    for (const { facts } of after.items.filter(isGap))
+      for (const { reason } of facts[0].details) expect(reason).toContain('an agent was down')
+    const { history } = (await (await get('/api/v1/memory?namespace=bank')).json()) as Json
+    const gaps = history.workloads
+      .filter(({ namespace }: Json) => namespace === 'bank')
+      .flatMap(({ gaps = [] }: Json) => gaps)
+    expect(gaps).not.toEqual([])
+    for (const { from, until } of gaps) {
+      expect(from).toBeGreaterThan(restartedAt - lastReportMicros)
+      expect(until).toBeLessThan(runningAt)
+    }
+
+    // The controller writes Events every five seconds, and Prometheus scrapes and evaluates as often.
+    const counted = 'portolan_traffic_connections_total{source_namespace="bank",source="billing"}'
+    await expect.poll(() => query(counted), patiently).not.toEqual([])
+    await sleep(11_000)
+    expect(await (await get('/api/v1/policy-events')).json()).toEqual({ isOn: true })
+    const { items } = await shop.lab.api('GET', '/api/v1/events')
     expect(items.filter(({ source }: Json) => source?.component === 'portolan')).toEqual([])
+    expect(await query('portolan_traffic_node_observed == 1')).toHaveLength(2)
+    expect(await query('portolan_traffic_namespace_enforced{object_namespace="bank"} == 1')).toHaveLength(2)
+    // ALERTS also has the alerts that still wait for their `for` period.
+    expect(await query('max_over_time(ALERTS[1h])')).toEqual([])
+
+    // A recorded start of each workload makes up for the gap, as its item advises.
+    await restartEveryPod()
+    await expect.poll(review, patiently).toMatchObject({ status: 0 })
+    expect((await review()).items.filter(isGap)).toEqual([])
   })
 })
