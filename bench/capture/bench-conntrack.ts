@@ -42,7 +42,9 @@ export async function benchConntrack(say: (message: string) => void): Promise<re
     for (const [name, shape] of Object.entries(shapes)) {
       say(`conntrack: ${entries} entries, ${name} …`)
       await fillTable(lab, (index) => shape(index, pods))
+      const startedAt = new Date()
       const full = await measureStart(recorder)
+      await checkRecorded(recorder, startedAt)
       await lab.node('a').run(['conntrack', '-F'])
       const empty = await measureStart(recorder, full.elapsedMs)
       const title = `agent start with 100,000 conntrack entries, ${name}, against an empty table`
@@ -86,4 +88,13 @@ async function measureStart(recorder: Recorder, minMs = 0) {
   const elapsedMs = Date.now() - startedAt
   await agent.stop()
   return { cpuSeconds, peakMebibytes: peakKibibytes / 1024, elapsedMs }
+}
+
+/** An agent that skips or drops the entries would look fast. */
+async function checkRecorded(recorder: Recorder, since: Date): Promise<void> {
+  const lost = (await recorder.agents()).flatMap((agent) => Object.entries(agent.lost)).filter(([, count]) => count > 0)
+  if (lost.length > 0) throw new Error(`the agent lost events: ${lost.map((one) => one.join(' ')).join(', ')}`)
+  const flows = await recorder.flows('')
+  if (!flows.some(({ wasOpen, lastSeen }) => wasOpen && lastSeen > since.toISOString()))
+    throw new Error('the broker has no flow of an open connection')
 }
