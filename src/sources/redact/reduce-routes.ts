@@ -34,7 +34,10 @@ function originOf(url: string): string {
 
 /** `key` is the field that has `fields`. The values of headers and query parameters become hashes. */
 export function reduceRouteFields(fields: RawRecord, kind: string, key: string): RawRecord {
-  const { value, match, priority, address, regex } = fields
+  const { value, match, priority, address, regex, path } = fields
+  // Cilium's HTTP rule for a query is then unknown for a URL with one.
+  if (kind.startsWith('Cilium') && key === 'http' && typeof path === 'string')
+    return { ...fields, path: path.replace(/(\\\?|\[\?[^\]]*\]).+$/s, (_, mark) => `${mark}redacted`) }
   if (kind === 'VirtualService' && /^(?:headers|withoutHeaders|queryParams)$/.test(key)) {
     const hashed = (tests: unknown): unknown =>
       isRecord(tests)
