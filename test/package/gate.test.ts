@@ -115,17 +115,13 @@ test.each([
     ['--deny', '00df69ed', '--allow', '3983c3ec'],
     ['--group', 'shop/role=search'],
   ],
-  [
-    'a denied range inside a group',
-    'ports',
-    ['--allow', '00df69ed', '--allow', '3983c3ec', '--group', 'shop/role=search'],
-    ['--deny', 'fc15d85c'],
-  ],
+  ['a denied range inside a group', 'ports', ['--allow', '00df69ed', '--allow', '3983c3ec'], ['--deny', 'fc15d85c']],
   ['a denied port inside a range', 'ports', ['--allow', '00df69ed'], ['--deny', '9a10da00']],
   ['a pattern around a denied block', 'pool', ['--deny', '3fd2a24b'], ['--allow', 'shop/hot -> 10.30.0.0/16:443']],
-])('a compiler that ignores denials cannot write %s', async (_, record, earlier, words) => {
+])('a compiler that ignores denials cannot write %s', async (name, record, earlier, words) => {
   const shop = decisionsCase(record)
   await shop.review('--allow', 'usual', ...earlier)
+  if (name.endsWith('inside a group')) await shop.review('--group', 'shop/role=search')
   const before = shop.files()
   planted.ignoresDenials = true
   expect(await shop.review(...words)).toMatchObject({
