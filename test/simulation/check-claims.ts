@@ -45,7 +45,10 @@ export function checkClaims(session: Session): void {
       .flatMap((one) => packetsOf(world, one))
       .find(isCut),
   )
-  refute('ready-cuts-next-member', 'READY', callsOfNextMembers(session, (one) => isGivenUp(session, one)).find(isCut))
+  // A group widens no pattern, so a call that a pattern admits promises nothing to a member outside that pattern.
+  const isOfPattern = statedMatcherOf(session)
+  const isUnshared = (one: Connection): boolean => isGivenUp(session, one) || isOfPattern(one)
+  refute('ready-cuts-next-member', 'READY', callsOfNextMembers(session, isUnshared).find(isCut))
   refute('ready-cuts-lookup', 'READY', lookupsOf(session.world, session.day).find(isCut))
   refute('ready-cuts-proxy', 'READY', proxyConnectionsOf(world, session.day).find(isCut))
   // As the manual says, an enforced guarantee about a range also cuts a stated name that resolves into it.

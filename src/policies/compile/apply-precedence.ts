@@ -55,15 +55,16 @@ function subtractDenial(part: RuleForm, denial: AccessLine, whole = part): reado
   if (facts.id === denial.id) return []
   if (!sharesPorts(part.ports, denial.ports) || !hasEnd(part, denial, subjectSideOf(part))) return [part]
   if (!canLose(whole, denial)) return [part]
-  if (!hasEnd(whole, denial, peerSideOf(part)) && !isOfGroupForEveryone(whole)) return withoutAddresses(part, denial)
+  if (!hasEnd(whole, denial, peerSideOf(part)) && !isOfGroupForEveryone(whole, denial))
+    return withoutAddresses(part, denial)
   // A pattern says that each of its pods and ports must work, so it conflicts with this denial.
   if (facts.by === 'pattern') return [part]
   return portsWithout(part.ports, denial.ports).map((port) => ({ ...part, ports: [port] }))
 }
 
-/** A rule without peers takes no exception, so that of a group loses the ports on which a member is denied any peer. */
-function isOfGroupForEveryone(form: RuleForm): boolean {
-  return form.grouped.length > 0 && form[peerSideOf(form)].kind === 'everyone'
+/** A rule without peers takes no exception, so that of a group loses the ports on which a member is denied a set of peers. */
+function isOfGroupForEveryone(form: RuleForm, denial: AccessLine): boolean {
+  return deniesSet(denial) && form.grouped.length > 0 && form[peerSideOf(form)].kind === 'everyone'
 }
 
 function canLose(form: RuleForm, denial: AccessLine): boolean {

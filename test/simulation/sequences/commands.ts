@@ -3,7 +3,7 @@
 import { dump } from 'js-yaml'
 import type { Choice, Item, Review } from '../review-output'
 import type { Files, RecordName } from './directory'
-import { type Decided, denialsOf, isInside, type Line, overlaps } from './precedence'
+import { type Decided, denialsOf, forEachMember, isInside, type Line, overlaps } from './precedence'
 import { members, type SmallCluster, type SmallRecord, type TitledSet } from './small-clusters'
 
 export type State = {
@@ -192,7 +192,12 @@ function stateGroup({ isUnexplained, record: { wide } }: SmallCluster, { decided
   const isOwn = ({ name }: Line): boolean =>
     isUnexplained && record === 'expired' && decided.group.length === 0 && wide.some(({ title }) => title === name)
   const lines = decided.lines.map((line): Line => (isOwn(line) ? { ...line, scope: 'member' } : line))
-  return { args: ['--group', 'shop/role=search'], decided: { ...decided, lines, group: members } }
+  const grouped = { ...decided, lines, group: members }
+  // Rule 6: a guarantee refuses a group that would give a member what it forbids.
+  const gained = lines
+    .filter(({ verb, by }) => verb !== 'deny' && by !== 'pattern')
+    .flatMap(({ set }) => set.flatMap((probe) => forEachMember(grouped, probe)).filter((one) => !set.includes(one)))
+  return { args: ['--group', 'shop/role=search'], decided: grouped, mayBeRefused: overlaps(gained, decided.guaranteed) }
 }
 
 function allowUsual({ usual }: SmallCluster, { decided, review }: State): Step {
