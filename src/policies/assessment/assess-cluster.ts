@@ -13,7 +13,7 @@ import { hasDeclinedRange } from '#policies/decisions/decided-needs'
 import type { Decisions } from '#policies/decisions/decisions'
 import { hasStatedRange } from '#policies/decisions/stated-range'
 import { withoutIsolations } from '#policies/deny/list-isolations'
-import { type DeployedState, deployedState } from '#policies/files/deployed-state'
+import { type DeployedState, deployedState, withoutPolicies } from '#policies/files/deployed-state'
 import { rejectErrors } from '#policies/files/parse-policies'
 import { buildNeeds } from '#policies/needs/build-needs'
 import { joinDeployed } from '#policies/needs/deployed-objects'
@@ -46,6 +46,8 @@ export type ClusterAssessment = Evidence &
     readonly onTrial: Ledger
     /** The ledger under the same policies, if those of Portolan's in the files had no rule. */
     readonly withoutOwnRules: () => Ledger
+    /** Both ledgers, if each need must also be allowed once the policies with these names are gone. */
+    readonly alsoWithout: (policies: ReadonlySet<string>) => Ledger & { readonly withoutOwnRules: () => Ledger }
     readonly clusterNeeds: ClusterNeeds
     readonly hasWrittenRule: HasWrittenRule
     readonly leftOut: DeployedState['leftOut']
@@ -164,12 +166,20 @@ function compile(
     deployed,
   }
   const ledger = createLedger(sources, clusterNeeds, policies, rollout)
-  const withoutOwnRules = (): Ledger => {
+  const withoutOwnRules = (further: readonly Cluster[] = []): Ledger => {
     const emptied = (state: Cluster): PolicyIndex => policiesOf(emptyOwnPolicies(state, [...parsed.values()]))
     return createLedger(sources, clusterNeeds, emptied(context.cluster), {
       ...rollout,
-      alternatives: alternatives.map(withoutTemporary).map(emptied),
+      alternatives: [...alternatives.map(withoutTemporary), ...further].map(emptied),
     })
+  }
+  const alsoWithout: Compiled['alsoWithout'] = (names) => {
+    const further = [context.cluster, ...alternatives.map(withoutTemporary)].map((one) => withoutPolicies(one, names))
+    const all = [...rollout.alternatives, ...further.map(policiesOf)]
+    return {
+      ...createLedger(sources, clusterNeeds, policies, { ...rollout, alternatives: all }),
+      withoutOwnRules: () => withoutOwnRules(further),
+    }
   }
   const trials = listTrials(cluster, (evidence.clock ?? evidence.now) / 1000)
   const today =
@@ -181,6 +191,7 @@ function compile(
     ...evidence,
     ...ledger,
     withoutOwnRules,
+    alsoWithout,
     trials,
     onTrial: trials.length === 0 ? ledger : createLedger(sources, clusterNeeds, policiesOf(withoutIsolations(cluster))),
     context,

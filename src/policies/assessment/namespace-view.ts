@@ -10,9 +10,11 @@ import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import { isEditableKind } from '#objects/model/policy-kinds'
+import { policiesByName } from '#policies/files/deployed-state'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import { namespaceOf } from '#policies/files/policy-manifest'
+import { type PolicyRelease, releaseOfApplied } from '#policies/files/policy-release'
 import { type Need, subjectOf } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { blockedOf } from '#policies/standing/blocked'
@@ -125,6 +127,17 @@ export function isEditable(
   { source: { object } }: CompiledPolicy,
 ): boolean {
   return isEditableKind(object.kind) && object.namespace === namespace && parsed.manifests.has(printRef(object))
+}
+
+/** Returns the Helm release that owns a policy. A policy that the files have as plain text belongs to them. */
+export function releaseOfPolicy(
+  { parsed, context }: Pick<Assessed, 'context' | 'parsed'>,
+  { source: { object } }: CompiledPolicy,
+): PolicyRelease | undefined {
+  const name = printRef(object)
+  if (parsed.manifests.has(name)) return parsed.releases.get(name)
+  const applied = policiesByName(context.cluster).get(name)
+  return applied && releaseOfApplied(applied.meta)
 }
 
 export const defaultDenyName = 'zz-default-deny'

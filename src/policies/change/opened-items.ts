@@ -4,7 +4,6 @@ import { printRef } from '#base/finding'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
 import { questionOfSet } from '#policies/assessment/judge-denied-sets'
-import type { NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import type { Denial } from '#policies/decisions/decisions'
 import { noDecisions } from '#policies/decisions/decisions'
@@ -12,7 +11,7 @@ import { acceptance } from '#policies/items/choices'
 import { admittedItems } from '#policies/items/codes/connection-admitted'
 import { undecidedItems } from '#policies/items/codes/connection-undecided'
 import { bypassItems } from '#policies/items/codes/default-deny-bypassed'
-import { openItems, type RuleOpen } from '#policies/items/codes/rule-open'
+import { type OpenRulesView, openItems, type RuleOpen } from '#policies/items/codes/rule-open'
 import { type RuleWide, wideItems } from '#policies/items/codes/rule-wide'
 import type { Item } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
@@ -99,7 +98,7 @@ function newWideRules({ policies }: Change, before: Assessed, after: Assessed): 
 
 /** The rules for everyone or for every port that are not accepted. In a change, the second kind blocks too. */
 function wideRules(
-  view: NamespacePolicies & Pick<Assessed, 'context' | 'decisions' | 'parsed'>,
+  view: OpenRulesView,
   isChanged: (policy: CompiledPolicy) => boolean,
 ): readonly Item<RuleOpen | RuleWide>[] {
   const forEveryone = openItems(view, directions).filter(({ parts }) => parts.some(({ policy }) => isChanged(policy)))

@@ -67,6 +67,15 @@ export const policiesByName = memoize((cluster: Cluster): ReadonlyMap<string, Po
   return new Map(all.map((policy) => [nameOfPolicy(policy), policy]))
 })
 
+/** Returns the cluster without the policies that have these names, as `printRef` writes them. */
+export function withoutPolicies(cluster: Cluster, names: ReadonlySet<string>): Cluster {
+  const remaining = policyKinds.map((kind) => [
+    kind,
+    new Map([...policiesOf(cluster, kind)].filter(([, policy]) => !names.has(nameOfPolicy(policy)))),
+  ])
+  return { ...cluster, ...Object.fromEntries(remaining) }
+}
+
 /**
  * Returns the policies that the cluster has once the files are deployed.
  * A file replaces the applied policy of the same name.

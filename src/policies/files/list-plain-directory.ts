@@ -23,10 +23,10 @@ import {
   mayHavePolicy,
   namespaceOf,
 } from './policy-manifest'
-import type { Homes, PlainDirectory } from './rendering'
+import type { Homes, PlainDirectory, RenderedPolicy } from './rendering'
 
 export type DirectoryListing = {
-  readonly policies: readonly { readonly object: RawObject; readonly lock?: string | undefined }[]
+  readonly policies: readonly Pick<RenderedPolicy, 'object' | 'lock' | 'release'>[]
   readonly templated: readonly string[]
   readonly homes: Homes
   readonly doubts: readonly string[]

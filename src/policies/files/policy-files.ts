@@ -14,6 +14,7 @@ import { findNode, parseNode, parseYamlPath, type YamlPath } from './edit-yaml'
 import { type DirectoryListing, listPlainDirectory } from './list-plain-directory'
 import { type PolicyFiles, parsePolicies, rejectErrors, splitDocuments } from './parse-policies'
 import { keyOfObject, namespaceOf } from './policy-manifest'
+import type { PolicyRelease } from './policy-release'
 import { type Homes, type PlainDirectory, predictRendering, type Rendering } from './rendering'
 
 export type ParsedFiles = {
@@ -23,6 +24,8 @@ export type ParsedFiles = {
   readonly manifests: ReadonlyMap<string, RawObject>
   /** Why the text of a policy must not be edited, by `printRef`. */
   readonly locks: ReadonlyMap<string, string>
+  /** The release of each policy that a chart's template renders, by `printRef`. */
+  readonly releases: ReadonlyMap<string, PolicyRelease>
   readonly templated: readonly string[]
   readonly homes: Homes
   readonly rendering: Rendering | undefined
@@ -50,7 +53,8 @@ export function parsePolicyFiles(
           policies: predictRendering(rendering, files, (path) => parsePolicies(files, path, root, given)),
         }
   const [manifests, locks] = [new Map<string, RawObject>(), new Map<string, string>()]
-  for (const { object, lock } of policies) {
+  const releases = new Map<string, PolicyRelease>()
+  for (const { object, lock, release } of policies) {
     if (scope === 'own' && (namespaceOf(object) ?? namespace) !== namespace) continue
     const key = keyOfObject(object)
     const first = manifests.get(key)?.origin
@@ -60,6 +64,7 @@ export function parsePolicyFiles(
       )
     manifests.set(key, object)
     if (lock !== undefined) locks.set(key, lock)
+    if (release !== undefined) releases.set(key, release)
   }
   const { value: cluster, findings } = buildCluster([...manifests.values()])
   const [gap] = cluster.gaps.values()
@@ -73,6 +78,7 @@ export function parsePolicyFiles(
     cluster,
     manifests,
     locks,
+    releases,
     templated,
     homes,
     rendering,

@@ -5,6 +5,7 @@ import type { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Deployed } from '#policies/needs/deployed-objects'
 import { contentOf, deletedFile, isKustomization, mayHavePolicy, refOfManifest } from './policy-manifest'
+import type { PolicyRelease } from './policy-release'
 
 /** Where a new file goes, and the kustomization that must list it. `directory` is empty or ends with a slash. */
 export type Home = {
@@ -26,6 +27,8 @@ export type RenderedPolicy = {
   readonly object: RawObject
   readonly source?: RawObject | undefined
   readonly lock?: string | undefined
+  /** Set if a chart's template renders it. */
+  readonly release?: PolicyRelease | undefined
   /** Set if what deploys it would also delete it. */
   readonly isPrunable?: boolean
   /** The keys of its file and of what renders that. Each is the same in every checkout. */

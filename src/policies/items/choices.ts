@@ -74,8 +74,8 @@ export type Effect =
   | { readonly kind: 'rewrite-ranges' }
   | { readonly kind: 'copy-decisions' }
   | { readonly kind: 'share-rule' | 'keep-separate-rules' | 'use-dns-proxy' | 'skip-dns-proxy' }
-  /** `isUsed` is set if connections may depend on the rule. They then become items. */
-  | { readonly kind: 'remove-rule'; readonly count: number; readonly isUsed: boolean }
+  /** `isUsed` is set if connections may depend on the rule. They then become items, apart from the usual ones with `allowsUsual`. */
+  | { readonly kind: 'remove-rule'; readonly count: number; readonly isUsed: boolean; readonly allowsUsual?: true }
   /** The same for the rules that admit a denied connection. */
   | { readonly kind: 'enforce-denial'; readonly count: number; readonly isUsed: boolean }
   /** No rule changes. The item's code determines what the user accepts. */

@@ -38,6 +38,8 @@ export type Item<Situation extends AnySituation = AnySituation> = DecisionScope 
   readonly owners?: readonly string[]
   /** Set for new traffic. It has the rules that let it through, and the bytes that it has carried. */
   readonly newTraffic?: { readonly parts: readonly RulePart[]; readonly bytes: number } | undefined
+  /** Set for an open rule that a person has written. `key` is the same for its copies in other policies. */
+  readonly habit?: { readonly key: string; readonly subject: string; readonly titleFor: (subjects: string) => string }
   /** The same connections with a wider rule, under another id. */
   readonly alternative?: Item
   /** Further choices, each with its own id: a narrower rule, or patterns to store or withdraw. */
@@ -89,6 +91,8 @@ export type RulePart = {
   readonly path: string
   /** The peers that would lose access with it, besides those of its item. */
   readonly bystanders?: readonly PeerMatch[]
+  /** Set if it admits everyone. A handwritten policy that has no other rule is deleted with it. */
+  readonly isOpenRule?: true
 }
 
 /** With `except`, the part stays, and loses only these addresses. */

@@ -47,6 +47,7 @@ import { forgottenTrialItems, type TrialForgotten } from './codes/trial-forgotte
 import { type WorkloadLeftOpen, withLeftOpenItems } from './codes/workload-left-open'
 import { type WorkloadUnseen, workloadItem } from './codes/workload-unseen'
 import type { Item, ListedItem } from './item'
+import { joinOpenRules } from './join-open-rules'
 import { awaitedWorkload, needsWith, unseenOf } from './listing'
 import type { PatternSituation } from './pattern-items'
 import { keyOfPart } from './rule-parts'
@@ -114,7 +115,10 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
     assessment,
     joinMembers(
       assessment,
-      joinMovedServers(assessment, joinEntrances(withFiles.length === 0 ? own : joinReplacements(assessment, own))),
+      joinMovedServers(
+        assessment,
+        joinEntrances(withFiles.length === 0 ? own : joinReplacements(assessment, joinOpenRules(own))),
+      ),
     ),
   )
   return [

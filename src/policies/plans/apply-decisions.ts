@@ -11,6 +11,8 @@ import { deniedItem } from '#policies/items/codes/connection-denied'
 import { openItems } from '#policies/items/codes/rule-open'
 import { alone } from '#policies/items/group-needs'
 import type { Item, ListedItem } from '#policies/items/item'
+import { replacesRules } from '#policies/items/join-open-rules'
+import { listItems } from '#policies/items/list-items'
 import type { Need } from '#policies/needs/need'
 import { directions } from '#policies/standing/judge-need'
 import { lackingIn, rejectLostPermits } from './check-edit'
@@ -53,11 +55,32 @@ export function applyDecisions(
 ): Decided {
   const { assessment } = before
   const rewritten = choices.allow?.filter((id) => isRewrite(assessment, id)) ?? []
-  const decided = decideItems(before, withoutImplied(assessment, chooseItems(before, choices), choices), assess, notes)
+  const chosen = decideItems(before, withoutImplied(assessment, chooseItems(before, choices), choices), assess, notes)
+  const isReplacing = before.items.some((item) => replacesRules(item) && choices.remove?.includes(item.id))
+  const decided = isReplacing ? withUsualRestored(before, chosen, assess) : chosen
   if (rewritten.length === 0) return decided
   // This comes last, because it moves the peers that other items point to.
   const { workspace, paths } = rewriteExcepts(assess(decided.workspace, assessment.judged), rewritten, assess)
   return { ...decided, workspace, paths: joinPaths(decided.paths, paths) }
+}
+
+/** Allows the usual connections that worked before the command, and have lost their rule. Any other becomes an item. */
+function withUsualRestored(before: Listing, decided: Decided, assess: Assessor): Decided {
+  const assessment = assess(decided.workspace, before.assessment.judged)
+  const after = { assessment, closed: before.closed, items: listItems(assessment, before.closed) }
+  const usual = chooseItems(after, { allow: ['usual'] })
+  const routine = usual.routine.flatMap((item) => {
+    const connections = item.connections.filter((need) => before.assessment.verdictOf(need).kind === 'allowed')
+    return connections.length === 0 ? [] : { ...item, connections }
+  })
+  const restored = decideItems(after, { ...usual, routine }, assess, [])
+  return {
+    workspace: restored.workspace,
+    paths: joinPaths(decided.paths, restored.paths),
+    taken: [...decided.taken, ...restored.taken],
+    settled: decided.settled,
+    leftOut: [...decided.leftOut, ...restored.leftOut],
+  }
 }
 
 /** An offer adds the ids of its members. Those that its pattern or its group has admitted get no line of their own. */

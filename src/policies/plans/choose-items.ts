@@ -76,8 +76,12 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
   const listed = new Set([...review.items, ...(review.shown?.listing.items ?? [])])
   const single = new Set(distinct.flatMap(({ item }) => (listed.has(item) ? [] : item.connections)))
   const reasons = reasonsOf(choices)
+  const decided = new Set(distinct.map(({ item }) => item.id))
+  // So does a decision about one of several open rules.
+  const membersOf = ({ members, situation }: ListedItem): ListedItem['members'] =>
+    situation.kind === 'rule-open' ? members?.filter((member) => !decided.has(member.id)) : members
   const rest = (item: ListedItem, id: string): readonly ChosenItem[] =>
-    (item.members ?? [choices.testedIds?.has(id) ? asTested(item) : item]).map((member) => ({
+    (membersOf(item) ?? [choices.testedIds?.has(id) ? asTested(item) : item]).map((member) => ({
       namespace: item.namespace,
       ...member,
       reason: reasons.get(id),
@@ -86,7 +90,6 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
     }))
   const itemsOf = (verb: ChoiceVerb): readonly ChosenItem[] =>
     distinct.flatMap((one) => (one.verb === verb && verbsOf(one.item).includes(verb) ? rest(one.item, one.id) : []))
-  const decided = new Set(distinct.map(({ item }) => item.id))
   const takenInBulk = (item: ListedItem): readonly ChosenItem[] => {
     if (decided.has(item.id) || (item.alternative && decided.has(item.alternative.id))) return []
     // The recorded clients of an entrance are usual, whatever the user decides about all others.

@@ -10,14 +10,13 @@ import {
   idOfBaseline,
   oppositeOf,
 } from '#policies/assessment/baselines'
-import type { NamespacePolicies } from '#policies/assessment/namespace-view'
-import { type Assessed, hasDefaultDeny, isHeld, unlabeledPodOf, viewOf } from '#policies/assessment/namespace-view'
+import { hasDefaultDeny, isHeld, unlabeledPodOf, viewOf } from '#policies/assessment/namespace-view'
 import { titleOfDecision } from '#policies/decisions/decisions'
 import { printDecision } from '#policies/decisions/decisions-text'
 import { dnsProxyId } from '#policies/decisions/ids'
 import type { Permit } from '#policies/decisions/permits'
 import { lacksDnsProxy } from '#policies/items/codes/dns-proxy-offered'
-import { openItems } from '#policies/items/codes/rule-open'
+import { type OpenRulesView, openItems } from '#policies/items/codes/rule-open'
 import type { Acceptance, Item } from '#policies/items/item'
 import { accessOfBaseline } from '#policies/items/pattern-access'
 import { anyNamespace } from '#policies/record/required-labels'
@@ -135,10 +134,7 @@ function permitsOfBaseline(
  * Returns the acceptances of the open rules that the edit adds.
  * Whoever takes a baseline has accepted the peer's rule for every pod.
  */
-function newOpenRules(
-  before: NamespacePolicies & Pick<Assessed, 'context' | 'decisions'>,
-  after: NamespacePolicies & Pick<Assessed, 'context' | 'decisions'>,
-): readonly Acceptance[] {
+function newOpenRules(before: OpenRulesView, after: OpenRulesView): readonly Acceptance[] {
   const known = new Set(openItems(before, directions).map(({ id }) => id))
   return openItems(after, directions).flatMap(({ id, accepts = [] }) => (known.has(id) ? [] : accepts))
 }

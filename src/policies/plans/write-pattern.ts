@@ -200,7 +200,7 @@ function findUnchosen(before: ClusterAssessment, after: ClusterAssessment, { pat
 
 /** What accepts each wide rule of a namespace that the user has not accepted yet. */
 function pendingAcceptances(
-  view: NamespacePolicies & Pick<Assessed, 'context' | 'decisions' | 'parsed'>,
+  view: NamespacePolicies & Pick<Assessed, 'context' | 'decisions' | 'input' | 'parsed'>,
 ): readonly Acceptance[] {
   const open = openItems(view, directions).filter(({ isAccepted }) => !isAccepted)
   return [...open, ...wideItems(view, wideRulesOf(view))].flatMap(({ accepts = [] }) => accepts)

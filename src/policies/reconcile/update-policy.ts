@@ -157,17 +157,39 @@ function isClosedWithout(view: Assessed, policy: EditablePolicy, direction: Dire
 /** Deletes the file of a policy without rules, unless it isolates a pod that nothing else does, or has a person's notes. */
 function deleteIfPurposeless(view: Assessed, update: PolicyUpdate, edits: Edits): void {
   const { policy } = update
+  if (!isOfPortolan(policy.meta)) {
+    deleteIfOnlyOpen(view, update, edits)
+    return
+  }
   const ref = refOf(policy.meta)
   const place = findPolicyPlace(view.files, view.parsed, ref)
   const [text = deletedFile, other] = (place && edits.get(place.file)) ?? []
   if (place === undefined || place.root.length > 0 || text === deletedFile || other !== undefined) return
-  if (!isOfPortolan(policy.meta) || mustReplaceApplied(view, update)) return
+  if (mustReplaceApplied(view, update)) return
   const isNeedless = (direction: Direction): boolean =>
     isClosedWithout(view, policy, direction) || hasOnlyAdded(view, policy, direction)
   if (!isolatedBy(view, policy).every(isNeedless)) return
   const subjects = view.subjects.get(printRef(ref)) ?? []
   const isWanted = hasNotes(text) && subjects.some((owner) => !isGone(view, owner))
   if (!isWanted && unlist(view, place.file, edits)) edits.set(place.file, [deletedFile])
+}
+
+/**
+ * Deletes a handwritten policy that has lost its last rule, which was open, unless it isolates a pod that nothing else does.
+ * If nothing prunes its applied copy, that becomes an item with the command that deletes it.
+ */
+function deleteIfOnlyOpen(view: Assessed, { policy, parts }: PolicyUpdate, edits: Edits): void {
+  const name = printRef(refOf(policy.meta))
+  const place = findPolicyPlace(view.files, view.parsed, refOf(policy.meta))
+  const hasOtherRule = view.policies.some(
+    ({ source, rules }) =>
+      printRef(source.object) === name && rules.some(({ path }) => !parts.some((part) => part.path.startsWith(path))),
+  )
+  if (place === undefined || place.root.length > 0 || hasOtherRule || !parts.some((part) => part.isOpenRule)) return
+  if (!isolatedBy(view, policy).every((direction) => isClosedWithout(view, policy, direction))) return
+  const rest = (edits.get(place.file) ?? []).with(place.document, '')
+  if (rest.some((text) => /^(?!---)\s*[^#\s]/m.test(text))) edits.set(place.file, rest)
+  else if (unlist(view, place.file, edits)) edits.set(place.file, [deletedFile])
 }
 
 /** `kubectl apply` deletes nothing, so only the empty policy takes the withdrawn access out of a cluster that has it. */

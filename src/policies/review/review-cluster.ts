@@ -39,6 +39,7 @@ import { ownPartOf } from './own-part'
 import { expandAnswers, hasTableIds } from './questions/expand-answers'
 import { listQuestions } from './questions/list-questions'
 import { chooseUnused, removesUnused, type UnusedRemoval, withUnusedIds } from './remove-unused'
+import { replacingChartPolicies } from './replace-chart-policies'
 import { type NamespaceReport, type ReportSetting, reportNamespace } from './report-namespace'
 import { rejectUnknownTeam } from './team-sheet'
 import { withLineChoices } from './with-line-choices'
@@ -91,7 +92,8 @@ export function queryReviewer(context: Context, request: ClusterRequest, directo
     add: collection.add,
     finish(findings) {
       const evidence = collection.finish(findings)
-      const assess = createAssessor(evidence)
+      // Without a record, no rule can be written in the place of a chart's.
+      const assess = request.isUnrecorded ? createAssessor(evidence) : replacingChartPolicies(createAssessor(evidence))
       rejectUnknownTeam(evidence)
       const other = request.like && consultOtherCluster(evidence, deployed, request.like)
       return (choices, earlier) => {

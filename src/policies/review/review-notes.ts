@@ -201,7 +201,7 @@ function unusualAllowed(
 }
 
 function acceptedRules(
-  assessed: NamespacePolicies & Pick<Assessed, 'context' | 'decisions'>,
+  assessed: NamespacePolicies & Pick<Assessed, 'context' | 'decisions' | 'input' | 'parsed'>,
   closed: readonly Direction[],
 ): readonly Finding[] {
   if (assessed.decisions.acceptances.size === 0) return []

@@ -89,7 +89,9 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
     case 'skip-dns-proxy':
       return 'Send only the lookups of workloads with a rule for a name through the proxy. This blocks nothing.'
     case 'remove-rule':
-      return wordRemoval(effect.count, effect.isUsed)
+      return effect.allowsUsual
+        ? `Replace ${theRules(effect.count)} with rules for the usual connections. You are then asked about each other recorded one. Any connection that was not recorded fails.`
+        : wordRemoval(effect.count, effect.isUsed)
     case 'enforce-denial':
       return `Delete ${theRules(effect.count)}, so that what you blocked fails.${effect.isUsed ? ' Each other connection that loses its rule comes back as a question.' : ''}`
     case 'accept':

@@ -18,6 +18,7 @@ import { wordForeignRecord, wordLack } from './lack-words'
 import type { FactLine } from './layout'
 import { wordAccessElsewhere } from './like-words'
 import { wordChangedEntrance, wordClosedPort, wordLimitedWorkload, wordLostDns, wordMovedPort } from './loss-words'
+import { wordOpenRule } from './open-rule-words'
 import {
   wordDeniedPattern,
   wordExample,
@@ -162,12 +163,9 @@ const wordings: Wordings = {
     facts: [why(reason), fix('change that, because the namespace stays open until then')],
     accepting: 'Keep it. The default deny then does not stop that traffic.',
   }),
-  'rule-open': ({ direction, peers, hasChanged }) => ({
-    facts: [
-      why(direction === 'ingress' ? `the rule lets ${peers} in` : `the rule lets these pods call ${peers}`),
-      ...(hasChanged ? [note('its peers have changed since you accepted it')] : []),
-    ],
-    accepting: keepsRule,
+  'rule-open': (situation) => ({
+    facts: wordOpenRule(situation),
+    accepting: situation.members ? 'Keep the rules. They go on allowing all of that traffic.' : keepsRule,
   }),
   'rule-wide': ({ breadth }) => ({ facts: [why(breadths[breadth])], accepting: keepsRule }),
   'rule-unused': ({ lastUsed, recordedSince, gone, unmatched }) => ({

@@ -128,7 +128,7 @@ function titleOf({ topic, rows }: Question): string {
     case 'shared-peers':
       return `${counted(rows.length, 'rule')} could be shared by every pod`
     case 'open-rules':
-      return `${counted(rows.length, 'rule')} are open to everyone`
+      return `${counted(countOpenRules(asked), 'rule')} are open to everyone`
     case 'unseen':
       return `${counted(rows.length, 'event was', 'events were')} not recorded, so ${rows.length === 1 ? 'its' : 'their'} calls may fail`
     case 'usual':
@@ -140,6 +140,13 @@ function titleOf({ topic, rows }: Question): string {
 
 function countConnections(items: readonly QuestionItem[]): number {
   return items.reduce((sum, { connections, connectionCount = connections.length }) => sum + connectionCount, 0)
+}
+
+function countOpenRules(items: readonly QuestionItem[]): number {
+  const counts = items.map(
+    ({ facts: [situation] }) => (situation.kind === 'rule-open' && situation.members?.length) || 1,
+  )
+  return counts.reduce((sum, count) => sum + count, 0)
 }
 
 function titleOfUsual(items: readonly QuestionItem[]): string {
@@ -269,7 +276,7 @@ function wordAllowing({ topic }: Question, { picks }: Answer): string {
 
 function wordBlocking({ topic, rows }: Question, { picks }: Answer, subject: string): string {
   if (topic === 'open-rules')
-    return 'Delete these rules. You are then asked about each recorded connection that depended on one.'
+    return 'Delete these rules. Each recorded connection that depended on one gets a rule, or becomes a question.'
   if (topic === 'shared-peers')
     return 'Do not share them. This blocks nothing: each recorded connection gets its own rule.'
   if (topic === 'groups') return 'Take none. Each present member has its own rules, and a new one has none.'

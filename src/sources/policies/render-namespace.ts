@@ -9,6 +9,7 @@ import { memoize } from '#base/memoize'
 import { hookPhaseOf } from '#policies/files/deployed-state'
 import { doubtExtension } from '#policies/files/doubt-extension'
 import { contentOf, inNamespace, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import type { PolicyRelease } from '#policies/files/policy-release'
 import {
   type DeployerState,
   isRenderedAsWritten,
@@ -233,6 +234,7 @@ function collectPolicies(
           ...traced,
           object: inNamespace(object, namespaceOf(object) ?? ''),
           lock,
+          release: releaseOf(piece, traced, namespace),
           piece,
           sourceKeys: [relative(repository.root, object.origin.file), keyOfPiece(repository.root, piece)],
           isPrunable: prunes(piece),
@@ -242,6 +244,17 @@ function collectPolicies(
       }
     }
   return { policies: [...policies.values()], doubts }
+}
+
+function releaseOf(
+  { by, installed }: Piece,
+  { source, slot }: TracedPolicy,
+  namespace: string,
+): PolicyRelease | undefined {
+  const name = by?.release?.name ?? installed?.name
+  if (name === undefined || source !== undefined || (slot?.kind !== 'chart' && by?.chart === undefined))
+    return undefined
+  return { name, namespace: by?.namespace ?? installed?.namespace ?? namespace, isRendered: true }
 }
 
 function doubtPlainFile({ object, slot, piece }: LocatedPolicy, { namespace }: NamespaceScope): string | undefined {

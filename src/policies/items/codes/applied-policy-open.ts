@@ -12,7 +12,7 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { refOf } from '#objects/model/meta'
 import { accessOf, editablePoliciesIn } from '#policies/access/access-of'
 import { type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
-import type { EditScope, NamespacePolicies } from '#policies/assessment/namespace-view'
+import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { decisionsOf, isDeniedByUser } from '#policies/decisions/decided-needs'
 import { itemId } from '#policies/decisions/ids'
@@ -26,7 +26,7 @@ import type { Item, RulePart } from '../item'
 import { type AllowingRules, allowingRules, keyOfPart, partsOf } from '../rule-parts'
 import { portsTitle, selectsEveryPod, subjectTitle } from '../rule-titles'
 import { type WideRule, wideRulesOf } from '../wide-rules'
-import { openItems } from './rule-open'
+import { type OpenRulesView, openItems, type RuleOpen } from './rule-open'
 import { wideItems } from './rule-wide'
 
 export type AppliedPolicyOpen = {
@@ -68,8 +68,12 @@ export function appliedOpenItems(assessed: Assessed, closed: readonly Direction[
   })
 }
 
-/** True for such an item whose policy cannot be deleted before the files are applied. It must not hold them back. */
+/**
+ * True for an item whose applied policy cannot go before the files are applied. It must not hold them back.
+ * That includes the open rules of a release that only the cluster has.
+ */
 export function awaitsFiles({ situation }: Item): boolean {
+  if (situation.kind === 'rule-open') return (situation as RuleOpen).release?.isRendered === false
   return situation.kind === 'applied-policy-open' && (situation as AppliedPolicyOpen).neededBy.length > 0
 }
 
@@ -141,10 +145,7 @@ function policyOf({ parts: [part] }: Pick<Item, 'parts'>): string {
   return part === undefined ? '' : printRef(part.policy.source.object)
 }
 
-function wideOpenings(
-  applied: NamespacePolicies & Pick<Assessed, 'context' | 'decisions' | 'parsed'>,
-  closed: readonly Direction[],
-): readonly OpenPart[] {
+function wideOpenings(applied: OpenRulesView, closed: readonly Direction[]): readonly OpenPart[] {
   const forEveryone = openItems(applied, closed)
   const listed = new Set(forEveryone.map(policyOf))
   const others = wideRulesOf(applied).filter(

@@ -5,9 +5,12 @@ import { groupBy } from '#base/group-by'
 import { dnsPort } from '#flows/identify-peer'
 import { textOfPeer } from '#network/policy/evaluate/peer-text'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import type { Assessed, NamespacePolicies } from '#policies/assessment/namespace-view'
+import { isOfPortolan } from '#policies/access/access-of'
+import { type Assessed, isEditable, type NamespacePolicies, releaseOfPolicy } from '#policies/assessment/namespace-view'
 import type { StoredDecision } from '#policies/decisions/decisions'
 import { digestOf, itemId } from '#policies/decisions/ids'
+import { policiesByName } from '#policies/files/deployed-state'
+import type { PolicyRelease } from '#policies/files/policy-release'
 import { acceptance, removal } from '../choices'
 import { formerPeersOf } from '../former-peers'
 import type { Item } from '../item'
@@ -21,7 +24,13 @@ export type RuleOpen = {
   readonly peers: string
   /** The user accepted it with other peers. */
   readonly hasChanged: boolean
+  /** The Helm release that owns the policy. */
+  readonly release?: PolicyRelease
+  /** Set if the item stands for several rules. Each id decides one of them. */
+  readonly members?: readonly { readonly id: string; readonly title: string }[]
 }
+
+export type OpenRulesView = NamespacePolicies & Pick<Assessed, 'context' | 'decisions' | 'input' | 'parsed'>
 
 type OpenItem = Item<RuleOpen> & {
   readonly isAccepted: boolean
@@ -30,10 +39,7 @@ type OpenItem = Item<RuleOpen> & {
 }
 
 /** Also returns the accepted ones. `closed` are the directions that the review closes. */
-export function openItems(
-  view: NamespacePolicies & Pick<Assessed, 'context' | 'decisions'>,
-  closed: readonly Direction[],
-): readonly OpenItem[] {
+export function openItems(view: OpenRulesView, closed: readonly Direction[]): readonly OpenItem[] {
   const open = wideRulesOf(view).filter(
     ({ breadth, policy }) => breadth === 'crowd' && closed.includes(policy.direction) && selectsPods(view, policy),
   )
@@ -53,13 +59,11 @@ export function opensOnlyDns({ policy, rule: { ports } }: WideRule): boolean {
   )
 }
 
-function openItem(
-  view: NamespacePolicies & Pick<Assessed, 'decisions'>,
-  id: string,
-  same: readonly [WideRule, ...WideRule[]],
-): OpenItem {
+function openItem(view: OpenRulesView, id: string, same: readonly [WideRule, ...WideRule[]]): OpenItem {
   const [{ policy, rule, peerTitle }] = same
-  const title = ruleTitle(policy, subjectTitle(view, policy), peerTitle, rule.ports)
+  const subject = subjectTitle(view, policy)
+  const titleFor = (subjects: string): string => ruleTitle(policy, subjects, peerTitle, rule.ports)
+  const title = titleFor(subject)
   const peers = same.flatMap((wide) => wide.peers)
   const digest = digestOf(peers.map(textOfPeer))
   const earlier = view.decisions.acceptances.get(id) ?? []
@@ -70,15 +74,29 @@ function openItem(
   const coversWiderRule = (accepted: StoredDecision): boolean =>
     formerPeersOf(peers).some((former) => digestOf(former.map(textOfPeer)) === accepted.digest)
   const isAcceptedAsWritten = earlier.some(covers)
+  const name = printRef(policy.source.object)
+  const release = releaseOfPolicy(view, policy)
+  const isUnlocked = isEditable(view, policy) && !view.parsed.locks.has(name)
+  // The ids of a review without files are for a later one that has them.
+  const canRemove = view.input.isApplied ? release === undefined : isUnlocked
+  const meta = policiesByName(view.context.cluster).get(name)?.meta
+  const isHandwritten = isUnlocked && meta !== undefined && !isOfPortolan(meta)
   return {
     id,
     ...(opensOnlyDns(same[0]) ? { kind: 'fragile', section: 'wide' } : { kind: 'open', section: 'open' }),
     title,
-    situation: { kind: 'rule-open', direction: policy.direction, peers: peerTitle, hasChanged: earlier.length > 0 },
+    situation: {
+      kind: 'rule-open',
+      direction: policy.direction,
+      peers: peerTitle,
+      hasChanged: earlier.length > 0,
+      ...(release && { release }),
+    },
+    ...(isHandwritten && { habit: { key: `${titleFor('')} ${digest}`, subject, titleFor } }),
     facts: [],
-    choices: [acceptance, removal(1, true)],
+    choices: canRemove ? [acceptance, removal(1, true)] : [acceptance],
     connections: [],
-    parts: distinct(same.flatMap(({ parts }) => parts)),
+    parts: distinct(same.flatMap(({ parts }) => parts)).map((part) => ({ ...part, isOpenRule: true })),
     accepts: [{ namespace: view.namespace, id, subject: title, digest }],
     isAccepted: isAcceptedAsWritten || earlier.some(coversWiderRule),
     isAcceptedAsWritten,
