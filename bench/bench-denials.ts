@@ -1,7 +1,7 @@
 /** Measures what denied ranges of ports add to the review of a closed cluster. */
 import { appendFileSync, cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { type Call, flowsOf, objectsOf } from '../test/support/cluster-sketch'
 import { alternate, cpuRow, emptyRepository, measureReview } from './compare-reviews'
 import type { Row } from './print-rows'

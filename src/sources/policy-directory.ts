@@ -14,8 +14,8 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { badArgument, errorCodeOf, errorMessageOf, Failure, undefinedOnError } from '#base/failure'
-import { isDecisionsFile, isReviewFile } from '#policies/decisions/decisions'
 import { deletedFile, isKustomization, mayHavePolicy } from '#policies/files/policy-manifest'
+import { isDecisionsFile, isReviewFile } from '#policies/store/decisions'
 import { basename, dirname, forbiddenCharacterIn, join, relative, resolveLinks } from '#system/paths'
 import { decodeLeniently } from './decode-text'
 import { explainFileError } from './explain-file-error'

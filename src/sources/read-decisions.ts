@@ -2,8 +2,9 @@
 
 import { statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { decisionsOfFiles } from '#policies/assessment/workspace'
-import { type Decisions, decisionsFile } from '#policies/decisions/decisions'
+import type { Decisions } from '#policies/store/decisions'
+import { decisionsFile } from '#policies/store/decisions'
+import { decisionsOfFiles } from '#policies/store/workspace'
 import { basename, dirname } from '#system/paths'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'

@@ -1,6 +1,6 @@
 /** The broker with the decisions that a default deny carries: intended blocks, forbidden access and breaches. */
 import { expect, test } from 'vitest'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { restrictReview } from '#query/applied/restrict-review'
 import type { AppliedReview, WantedEvent } from '#wire/applied-record'
 import { second } from '../store/fixtures'

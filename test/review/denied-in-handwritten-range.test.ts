@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { type ClusterSketch, flowsOf } from '../support/cluster-sketch'
 import { statedCluster } from '../support/stated-cluster'
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { copyOfCase } from '../support/review-copy'
 
 const inputs = '-n shop --flows ./flows.jsonl --flows ./database.jsonl --from ./cluster.yaml'

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { describe, expect, test } from 'vitest'
-import { itemId } from '#policies/decisions/ids'
 import { reasonsOf } from '#policies/plans/choose-items'
+import { itemId } from '#policies/store/item-id'
 import { copyOfCase } from '../support/review-copy'
 
 const kiln = '-n kiln --from ./cluster.yaml'

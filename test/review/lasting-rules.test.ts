@@ -1,6 +1,6 @@
 /** A rule holds for the next run, user, version and port, and admits no more than its item says. */
 import { describe, expect, test } from 'vitest'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { openRecording } from '../support/recorded-cases'
 
 const usual = ['--allow', 'usual']

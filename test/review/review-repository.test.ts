@@ -3,7 +3,7 @@
 import { readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { emptyCluster } from '#objects/model/cluster'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { openPolicies } from '#sources/policies/open-policies'
 import { describeDeployment } from '../../src/sources/apply/describe-deployment'
 import {

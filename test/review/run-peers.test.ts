@@ -1,7 +1,7 @@
 /** A run can have a server, a Service, a port or a namespace of its own. Its rule must hold for those of the next run. */
 
 import { expect, test } from 'vitest'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { changingPods, endOfDeployment, suffixOf, twoWeeks } from '../support/changing-pods'
 
 function endOfRun(kind: string, role: string, day: number, port = 0) {

@@ -4,9 +4,9 @@ import { createContext } from '#diagnosis/context/context'
 import { emptyDirectory } from '#flows/directory'
 import { flowsFileReader } from '#flows/file/read-flows-file'
 import { parseCluster } from '#objects/manifests/parse-cluster'
-import { homeFileOf, storedInputOf } from '#policies/assessment/decision-store'
 import { queryReviewer } from '#policies/review/review-cluster'
 import { findStoppingTraffic } from '#policies/review/stopping-traffic'
+import { homeFileOf, storedInputOf } from '#policies/store/decision-store'
 import { allows, type End, type Pod, parsePolicies } from './plain-network-policy'
 
 export const servers = ['shop/web', 'shop/api', 'data/db']

@@ -7,9 +7,9 @@ import { keyOf, type Meta, refOf } from '#objects/model/meta'
 import { onlyIn } from '#policies/change/compare-sides'
 import { backendsOf, type ServicePort, samePortOf, targetPortsAt, withoutReplicas } from '#policies/change/service-pods'
 import type { ChangeSide, NamespaceDoubt } from '#policies/change/side'
+import { workloadsOf } from '#policies/files/deployed-objects'
 import { meaningOf, policiesByName } from '#policies/files/deployed-state'
 import { ownerMarkOf } from '#policies/files/policy-fate'
-import { workloadsOf } from '#policies/needs/deployed-objects'
 import { printOwner } from '#policies/record/pod-owners'
 
 /** A source that the base does not render, and a namespace in which the change can therefore delete objects unnoticed. */

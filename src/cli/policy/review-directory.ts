@@ -2,9 +2,9 @@
 
 import type { Finding } from '#base/finding'
 import type { Context } from '#diagnosis/context/context'
-import { appliedInput } from '#policies/assessment/workspace'
 import { usualId } from '#policies/review/questions/question'
 import { type ClusterReview, queryReviewer } from '#policies/review/review-cluster'
+import { appliedInput } from '#policies/store/workspace'
 import { writeTerminal } from '#policies/words/write-terminal'
 import type { Decide, Reviews } from '#query/inbox/prove-session'
 import { choicesOf, type GivenDecision, printDecisionFlags } from '#query/review/given-decisions'

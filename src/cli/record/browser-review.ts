@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { undefinedOnError } from '#base/failure'
 import type { Upload } from '#broker/review/uploaded-inbox'
-import { isReviewFile } from '#policies/decisions/decisions'
+import { isReviewFile } from '#policies/store/decisions'
 import type { ClosingScope } from '#query/inbox/prove-session'
 import { type AnswerStore, openAnswerStore } from '#sources/policies/saved-answers'
 import { join } from '#system/paths'

@@ -27,6 +27,7 @@ import {
   type AccessPort,
   accessPort,
   allPorts,
+  directions,
   entityEnd,
   everyone,
   namespaceNameLabel,
@@ -120,10 +121,8 @@ function accessOfRules(meta: Meta, rules: readonly AccessRule[]): readonly RuleA
   )
 }
 
-const bothDirections = ['ingress', 'egress'] as const
-
 function tierDenyRules(policy: TierPolicy): readonly AccessRule[] {
-  return bothDirections.flatMap((direction) =>
+  return directions.flatMap((direction) =>
     policy[direction]
       .filter(({ action }) => action === 'deny')
       .map(({ path, peers, ports }) => ({
@@ -154,7 +153,7 @@ function endsOfTierPeer(peer: TierPeer): readonly AccessEnd[] {
 function standardRules(policy: NetworkPolicy | NamePolicy): readonly AccessRule[] {
   const { namespace } = policy.meta
   const subject = podsIn(namespace, policy.podSelector)
-  return bothDirections
+  return directions
     .filter((direction) => policy.policyTypes.includes(direction === 'ingress' ? 'Ingress' : 'Egress'))
     .flatMap((direction) =>
       policy[direction].map((rule: NetworkPolicyRule & Partial<NameRule>) => {
@@ -200,7 +199,7 @@ function ciliumRules({ meta, specs }: CiliumPolicy, action: 'allow' | 'deny'): r
   return specs.flatMap(({ endpointSelector, sections }) => {
     if (endpointSelector === undefined) return []
     const subject = endOfCiliumSelector(endpointSelector.selector, namespace)
-    return bothDirections.flatMap((direction) =>
+    return directions.flatMap((direction) =>
       (sections[action === 'allow' ? direction : (`${direction}Deny` as const)] ?? []).map((entry) => ({
         path: entry.path,
         direction,

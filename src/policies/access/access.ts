@@ -126,3 +126,7 @@ export function accessPort(protocol: string, port: number | string): AccessPort 
     ? { kind: 'named', protocol, name: port }
     : { kind: 'numbers', protocol, from: port, to: port }
 }
+
+export const directions = ['ingress', 'egress'] as const
+
+export const isPing = ({ protocol }: { readonly protocol: string }): boolean => protocol.startsWith('ICMP')

@@ -8,12 +8,12 @@ import { seenConnectionsOf } from '#diagnosis/dependencies/seen-connections'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { refOf } from '#objects/model/meta'
 import { isDecided } from '#policies/decisions/decided-needs'
-import type { Decisions } from '#policies/decisions/decisions'
 import { needSourcesOf } from '#policies/needs/build-needs'
 import { addDeclaredNeeds } from '#policies/needs/declared-needs'
 import { trafficOfDeclared } from '#policies/needs/declared-traffic'
 import type { Need } from '#policies/needs/need'
 import { withoutPolicies } from '#policies/record/flow-engine'
+import type { Decisions } from '#policies/store/decisions'
 import { collectEvidence } from './collect-evidence'
 
 /** The settings, as `OBJECT PATH`, of which the user has denied every connection. */

@@ -10,7 +10,8 @@ import { buildCluster } from '#objects/manifests/build-cluster'
 import type { Cluster } from '#objects/model/cluster'
 import type { Labels } from '#objects/model/meta'
 import type { PlatformObject } from '#objects/model/platform-object'
-import { type Deployed, type DeployedObjects, versionsOf } from '#policies/needs/deployed-objects'
+import type { Deployed, DeployedObjects } from '#policies/files/deployed-objects'
+import { versionsOf } from '#policies/files/deployed-objects'
 import { isMeshManifest } from '#policies/needs/mesh-configuration'
 
 /**

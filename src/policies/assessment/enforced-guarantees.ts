@@ -4,13 +4,15 @@ import { memoize } from '#base/memoize'
 import { type ClusterWidePolicy, denyPoliciesOf } from '#objects/model/deny-marks'
 import { deniedAccessOf } from '#policies/access/access-of'
 import { beyond } from '#policies/access/beyond'
-import { exceptionsTo, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { exceptionsTo, patternsWith } from '#policies/decisions/stated-patterns'
 import { accessOfDenyRule } from '#policies/deny/deny-rule'
 import { type DenyDraft, draftDenyRules, type Unenforceable } from '#policies/deny/draft-deny-rules'
 import { onlyDenies } from '#policies/deny/gate-deny-policies'
 import { populationOf } from '#policies/reach/population'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
+import type { Workspace } from '#policies/store/workspace'
+import { parseInput } from '#policies/store/workspace'
 import type { ClusterAssessment } from './assess-cluster'
-import { parseInput, type Workspace } from './workspace'
 
 /** By the pattern of their guarantee. Each namespace can see another part of a repository. */
 export const denyPoliciesInFiles = memoize(

@@ -12,16 +12,16 @@ import { classOf } from '#network/policy/evaluate/classify'
 import type { Endpoint, EndpointConnection } from '#network/policy/evaluate/endpoint'
 import { isOnHost } from '#network/policy/evaluate/endpoint-facts'
 import { decisionsOf, denialsOf } from '#policies/decisions/decided-needs'
-import type { Decisions } from '#policies/decisions/decisions'
 import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { needSourcesOf } from '#policies/needs/build-needs'
 import { addDeclaredNeeds } from '#policies/needs/declared-needs'
 import { addNeed, apiServerEnd, type End, type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { endOf, type NeedSources } from '#policies/needs/recorded-needs'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
+import type { Decisions } from '#policies/store/decisions'
+import { decisionsOfFiles } from '#policies/store/workspace'
 import { collectEvidence, type Evidence } from './collect-evidence'
 import { copiedDecisionsAt, copiesOf } from './copied-decisions'
-import { decisionsOfFiles } from './workspace'
 
 export type IntendedBlock = {
   readonly connection: string

@@ -8,11 +8,12 @@ import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Cluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
 import { policyMapsOf } from '#objects/model/policy-kinds'
-import { exceptionsTo, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { exceptionsTo } from '#policies/decisions/stated-patterns'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
 import { findExample } from '#policies/reach/find-example'
 import type { Possibility } from '#policies/reach/find-possible'
 import { type Population, populationOf } from '#policies/reach/population'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { ClusterAssessment } from './assess-cluster'
 
 export type NamedPolicies = readonly { readonly meta: Meta }[]

@@ -3,7 +3,6 @@
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import { denialsOf } from '#policies/decisions/decided-needs'
-import type { Denial } from '#policies/decisions/decisions'
 import { isSet, patternOfSet } from '#policies/decisions/denied-sets'
 import { sparedBy } from '#policies/decisions/spared-sets'
 import type { Deciding } from '#policies/decisions/stored-ends'
@@ -14,6 +13,7 @@ import type { Possibility } from '#policies/reach/find-possible'
 import type { Population, PopulationSources } from '#policies/reach/population'
 import { populationOf } from '#policies/reach/population'
 import type { ReachQuestion } from '#policies/reach/question'
+import type { Denial } from '#policies/store/decisions'
 import { matchesNoPod } from './judge-guarantees'
 
 /** Returns a connection of the set that the policies allow, or undefined if the input lacks one of its ends. */

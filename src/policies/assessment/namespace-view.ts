@@ -19,11 +19,12 @@ import { type Need, subjectOf } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { blockedOf } from '#policies/standing/blocked'
 import { failsOnReconnect } from '#policies/standing/fails-on-reconnect'
-import { directions, type Obstacle } from '#policies/standing/judge-need'
+import type { Obstacle } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
+import type { NamespaceInput } from '#policies/store/workspace'
+import { parseInput, rootOf } from '#policies/store/workspace'
 import type { ClusterAssessment } from './assess-cluster'
 import type { NamespaceRecord } from './collect-evidence'
-import { type NamespaceInput, parseInput, rootOf } from './workspace'
 
 /** The policy files of one namespace. */
 export type NamespaceFiles = {

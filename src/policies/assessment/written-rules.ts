@@ -10,13 +10,14 @@ import { type AccessLine, allowedBy, groupsOfLine, namespacesOfLine, withGroupEn
 import { accessOf, type EditablePolicy, type RuleAccess } from '#policies/access/access-of'
 import { compareWith, containsEnd, within } from '#policies/access/beyond'
 import { indexServingRules } from '#policies/access/join-access'
-import type { Decisions } from '#policies/decisions/decisions'
 import { idsOfAccess, idsOfNeed } from '#policies/decisions/ids'
-import { endOfLabeledPods } from '#policies/decisions/owner-ends'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { linesOfMarks } from '#policies/files/older-rules'
 import { type HasWrittenRule, homeOf, type Need, namespacesOf } from '#policies/needs/need'
-import { decisionsOfWorkspace, markedAccessIn, policiesInFiles, type Workspace } from './workspace'
+import type { Decisions } from '#policies/store/decisions'
+import { endOfLabeledPods } from '#policies/store/labeled-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { decisionsOfWorkspace, markedAccessIn, policiesInFiles } from '#policies/store/workspace'
 
 type DecidedFiles = { readonly workspace: Workspace; readonly decisions: Decisions }
 

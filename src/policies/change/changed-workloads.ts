@@ -3,7 +3,7 @@
 import { sortedJson } from '#base/json'
 import { memoize } from '#base/memoize'
 import type { KnownWorkload } from '#flows/directory'
-import { workloadsOf } from '#policies/needs/deployed-objects'
+import { workloadsOf } from '#policies/files/deployed-objects'
 import { printOwner } from '#policies/record/pod-owners'
 import { type Difference, onlyIn } from './compare-sides'
 

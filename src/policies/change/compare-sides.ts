@@ -2,9 +2,6 @@
 
 import type { Cluster } from '#objects/model/cluster'
 import { withNamespaces } from '#policies/assessment/deployed-mesh'
-import type { Decision, StoredDecision } from '#policies/decisions/decisions'
-import { printDecision } from '#policies/decisions/decisions-text'
-import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import {
   haveSameMeaning,
   hookPhaseOf,
@@ -15,6 +12,9 @@ import {
 } from '#policies/files/deployed-state'
 import { isPruned, ownerMarkOf, type Policy } from '#policies/files/policy-fate'
 import type { UnreadSource } from '#policies/files/rendering'
+import type { Decision, StoredDecision } from '#policies/store/decisions'
+import { printDecision } from '#policies/store/decisions-text'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { linesWithKeptRules } from './deleted-lines'
 import { retiredWorkloads, type Uninstalled, uninstalledBy } from './retired-objects'
 import { type ChangeSide, haveSameEffect, type NamespaceDoubt, objectTextsOf } from './side'

@@ -9,9 +9,9 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { connectionsBetween } from '#network/policy/matrix/class-connections'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
+import { directions } from '#policies/access/access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { anyAddress } from '#policies/needs/need'
-import { directions } from '#policies/standing/judge-need'
 
 export function isolatedDirections(index: PolicyIndex, endpoint: Endpoint): readonly Direction[] {
   return directions.filter((direction) => isolatingPolicies(index, endpoint, direction).length > 0)

@@ -2,8 +2,9 @@
 
 import type { Finding } from '#base/finding'
 import { joinWithLimit } from '#base/text'
-import { type Denial, titleOfDecision } from '#policies/decisions/decisions'
 import { reviewFinding } from '#policies/findings/review-findings'
+import type { Denial } from '#policies/store/decisions'
+import { titleOfDecision } from '#policies/store/decisions'
 import type { Change } from './assess-change'
 import { changedWorkloads } from './changed-workloads'
 

@@ -1,9 +1,9 @@
 /** An item of a change that only an acceptance settles. */
 
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { digestOf, itemId } from '#policies/decisions/ids'
 import { acceptance } from '#policies/items/choices'
 import type { AnySituation, Item } from '#policies/items/item'
+import { digestOf, itemId } from '#policies/store/item-id'
 
 type RiskItemFields<Situation extends AnySituation> = Pick<Item<Situation>, 'kind' | 'title' | 'situation'> &
   Partial<Pick<Item, 'parts'>> & {

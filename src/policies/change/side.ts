@@ -4,21 +4,16 @@ import { sortedJson } from '#base/json'
 import { QueryError } from '#diagnosis/context/query-error'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { type Cluster, emptyCluster } from '#objects/model/cluster'
-import {
-  appliedInput,
-  decisionsOfWorkspace,
-  type NamespaceInput,
-  parseInput,
-  rejectBrokenDecisions,
-  type Workspace,
-} from '#policies/assessment/workspace'
-import type { Decisions, StoredDecision } from '#policies/decisions/decisions'
+import type { Deployed } from '#policies/files/deployed-objects'
+import { joinDeployed, versionsOf } from '#policies/files/deployed-objects'
 import { haveSameMeaning, meaningOf, policiesOf, policyKinds } from '#policies/files/deployed-state'
 import type { Policy } from '#policies/files/policy-fate'
 import { keyOfObject, refOfManifest } from '#policies/files/policy-manifest'
 import type { DeployerState, RenderedPolicy, UnreadSource } from '#policies/files/rendering'
-import { type Deployed, joinDeployed, versionsOf } from '#policies/needs/deployed-objects'
 import { meshEntriesOf } from '#policies/needs/mesh-configuration'
+import type { Decisions, StoredDecision } from '#policies/store/decisions'
+import type { NamespaceInput, Workspace } from '#policies/store/workspace'
+import { appliedInput, decisionsOfWorkspace, parseInput, rejectBrokenDecisions } from '#policies/store/workspace'
 import { subjectAnnotation, trialLabel, untilAnnotation } from '#policies/trial/trial-marks'
 
 export type SideFiles = {

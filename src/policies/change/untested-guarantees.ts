@@ -2,14 +2,15 @@
 
 import type { Finding } from '#base/finding'
 import { memoize } from '#base/memoize'
-import { parseDecisionsOf } from '#policies/assessment/decision-store'
 import { findAddedViolation, isMissing } from '#policies/assessment/judge-guarantees'
-import type { NamespaceInput } from '#policies/assessment/workspace'
-import { patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { patternsWith } from '#policies/decisions/stated-patterns'
 import { keyOfObject } from '#policies/files/policy-manifest'
 import type { RenderedPolicy } from '#policies/files/rendering'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { isPods, type PatternEnd, podEndsOf, printEnd } from '#policies/patterns/pattern'
+import { parseDecisionsOf } from '#policies/store/decision-store'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
+import type { NamespaceInput } from '#policies/store/workspace'
 import type { Change } from './assess-change'
 import { changedRules } from './changed-rules'
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { printAccess } from '#policies/access/access-text'
-import { parseAccessFile } from '#policies/decisions/access-file'
-import { linesInNamespace } from '#policies/decisions/permits'
+import { parseAccessFile } from '#policies/store/access-file'
+import { linesInNamespace } from '#policies/store/permits'
 import { compile } from './compile'
 
 /** Returns the rules of one direction that these lines of `portolan-access.txt` give. */

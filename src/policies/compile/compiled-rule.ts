@@ -6,8 +6,8 @@ import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Access, AccessPort } from '#policies/access/access'
 import { printAccess } from '#policies/access/access-text'
-import type { Permit } from '#policies/decisions/permits'
 import type { RangeOptions } from '#policies/rules/fit-ranges'
+import type { Permit } from '#policies/store/permits'
 
 /** What the rules depend on besides the stored lines. */
 export type CompilePlatform = RangeOptions & {

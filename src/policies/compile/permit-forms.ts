@@ -7,9 +7,9 @@ import { blocksOf, peerSideOf, podsIn, subjectSideOf } from '#policies/access/ac
 import type { LineSide } from '#policies/access/access-line'
 import { accessSides } from '#policies/access/access-line'
 import { containsEnd } from '#policies/access/beyond'
-import type { Permit } from '#policies/decisions/permits'
-import { namespaceOfPermit } from '#policies/decisions/permits'
 import { excepting } from '#policies/rules/fit-ranges'
+import type { Permit } from '#policies/store/permits'
+import { namespaceOfPermit } from '#policies/store/permits'
 import type { CompiledRule, CompilePlatform, RuleHome } from './compiled-rule'
 
 export type RuleForm = CompiledRule & {

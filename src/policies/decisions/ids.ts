@@ -1,8 +1,6 @@
 /** The ids by which users decide items and connections. */
 
-import { cacheRecent } from '#base/cache-recent'
 import { getOrAdd } from '#base/get-or-add'
-import { sha256Hex } from '#base/hash'
 import { memoize } from '#base/memoize'
 import { ambientProbeAddresses } from '#flows/identify-peer'
 import { istiodPort } from '#network/istio/membership'
@@ -20,18 +18,8 @@ import {
   type Widening,
   workloadEnd,
 } from '#policies/needs/need'
-import { type LabeledPods, printGroup } from '#policies/record/pod-groups'
-
-export const itemKinds = ['denied', 'open', 'unseen', 'unused', 'fragile'] as const
-export type ItemKind = (typeof itemKinds)[number]
-
-/** Returns the hash that identifies an item. `meaning` must not depend on pods, counts or the places of rules. */
-export function itemId(kind: ItemKind, namespace: string, meaning: string): string {
-  return idOfText(`${kind} ${namespace} ${meaning}`)
-}
-
-/** Each step of a decision needs the ids of all connections again. */
-const idOfText = cacheRecent(30_000, (text: string) => sha256Hex(text, 8).toLowerCase())
+import type { ItemKind } from '#policies/store/item-id'
+import { itemId } from '#policies/store/item-id'
 
 /** The one id of a connection, from whichever end it is viewed. `change` tells apart the reasons for which it is unknown. */
 export function idOfNeed(need: Need, kind: ItemKind = 'denied', change = ''): string {
@@ -98,24 +86,12 @@ export function membersOf(end: End): readonly End[] {
   }))
 }
 
-/** Identifies what was accepted, whatever the order of its parts. */
-export function digestOf(parts: readonly string[]): string {
-  return sha256Hex([...new Set(parts)].sort().join('\n'), 12).toLowerCase()
-}
-
 /** Returns the end of which releases up to 0.9.0 took a workload to be a part. */
 export function mergedEnd({ owner }: End): End | undefined {
   if (owner?.mergedName === undefined) return undefined
   const { namespace, kind, mergedName: name } = owner
   return workloadEnd({ ...owner, key: `${namespace}/${kind}/${name}`, name })
 }
-
-/** The id of a group's offer, and of its line in the decisions. */
-export function idOfGroup(set: LabeledPods): string {
-  return itemId('denied', '', `group ${printGroup(set)}`)
-}
-
-export const dnsProxyId = itemId('fragile', '', 'dns proxy')
 
 /** The id under which the access of a need is stored. The addresses or ports of a range share one for each pair of workloads. */
 export function idOfAccess(need: Need, widening: Widening | undefined): string {

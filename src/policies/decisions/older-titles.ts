@@ -10,7 +10,8 @@ import { theInternet } from '#policies/needs/address-ranges'
 import { publicClients, theApiServer, theNodes } from '#policies/needs/need'
 import type { PatternEnd } from '#policies/patterns/pattern'
 import type { PodOwner, PodOwners } from '#policies/record/pod-owners'
-import { type Decision, titleOfDecision } from './decisions'
+import type { Decision } from '#policies/store/decisions'
+import { titleOfDecision } from '#policies/store/decisions'
 
 export type TitledEnd = Exclude<PatternEnd, { readonly kind: 'labels' }>
 

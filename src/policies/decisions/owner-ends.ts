@@ -4,9 +4,7 @@ import { memoize } from '#base/memoize'
 import { podsIn, type SelectedPods, selectAll } from '#policies/access/access'
 import { withKeys } from '#policies/access/access-of'
 import { isSelectableKey } from '#policies/access/platform-access'
-import type { LabeledPods } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { anyValue } from '#policies/record/required-labels'
 import { ownersMatching, type PodInventory, type PodSelection, selectionOf } from '#policies/record/select-pods'
 
 /**
@@ -36,13 +34,4 @@ const knownEnds = memoize((inventory: PodInventory) =>
 /** True if the selector matches another workload that the choices do not name. Nobody has then chosen that selector. */
 function selectsUnnamedOwner(inventory: PodInventory, { owner, selector, others }: PodSelection): boolean {
   return ownersMatching(inventory, owner.namespace, selector).some((one) => one !== owner && !others.includes(one))
-}
-
-/** The rules get their selectors from `selectorOfLabels`. This does not call it, so that a fault there cannot approve itself. */
-export function endOfLabeledPods({ namespace, labels }: LabeledPods): SelectedPods {
-  const openKeys = Object.keys(labels).filter((key) => labels[key] === anyValue)
-  return podsIn(namespace, {
-    matchLabels: Object.fromEntries(Object.entries(labels).filter(([key]) => !openKeys.includes(key))),
-    matchExpressions: openKeys.map((key) => ({ key, operator: 'Exists', values: [] })),
-  })
 }

@@ -4,7 +4,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { parsePattern } from '#policies/patterns/parse-pattern'
-import { addDecisionLines, parseDecisions, printPatternDecision, removeDecisionLines } from './decisions-text'
+import {
+  addDecisionLines,
+  parseDecisions,
+  printPatternDecision,
+  removeDecisionLines,
+} from '#policies/store/decisions-text'
 
 const lineOf = (verb: 'allow' | 'deny', text: string, reason?: string): string =>
   printPatternDecision({ verb, pattern: parsePattern(text, 'test'), reason })

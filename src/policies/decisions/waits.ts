@@ -6,11 +6,12 @@ import type { PortRange } from '#base/port-range'
 import { badRequest } from '#diagnosis/context/query-error'
 import { type Instant, printDay } from '#flows/instant'
 import { type AccessEnd, accessPort } from '#policies/access/access'
-import type { AccessLine, LineFacts } from '#policies/access/access-line'
+import type { AccessLine } from '#policies/access/access-line'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
 import { addressesOf, type End, isDeclared, type Need, needTitle, type Side } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
-import { type Decisions, titleOfDecision, type Wait } from './decisions'
+import type { Decisions, Wait } from '#policies/store/decisions'
+import { titleOfDecision } from '#policies/store/decisions'
 import { idOfNeed, idsOfRange } from './ids'
 import { endsOfOwner } from './owner-ends'
 import { type Deciding, hasTakenOver, linesOfWait, linesWithId } from './stored-ends'
@@ -45,39 +46,6 @@ const indexWaits = memoize(({ waits }: Decisions) => ({
   byTitle: new Map(waits.map((wait) => [titleOfDecision(wait), wait])),
   byPort: groupBy(waits, ({ subject }) => (typeof subject === 'string' ? undefined : subject.port)),
 }))
-
-/** Returns the waits that have no stored answer. A merge can bring back an answered line, and a shared file keeps it. */
-export function unansweredWaits(waits: readonly Wait[], lines: readonly AccessLine[]): readonly Wait[] {
-  const answers = answersById(lines)
-  const isAnswered = (wait: Wait): boolean =>
-    (answers.get(wait.id) ?? []).some(({ date }) => date === undefined || date >= printDay(wait.since))
-  return waits.filter((wait) => !isAnswered(wait))
-}
-
-/**
- * Returns a function that puts the answer in place of a wait that is over. `lines` have the answers.
- * An answer with `--owner` leaves the server's line as it is.
- */
-export function answering(
-  lines: readonly AccessLine[],
-  unanswered: readonly Wait[],
-): <Facts extends LineFacts>(facts: Facts) => Facts {
-  const answers = answersById(lines)
-  for (const { id } of unanswered) answers.delete(id)
-  return (facts) => {
-    const [answer] = (facts.verb === 'wait' && answers.get(facts.waitId ?? facts.id)) || []
-    if (answer === undefined) return facts
-    const { date, reason, answeredBy } = answer
-    return { ...facts, verb: 'allow', by: 'answer', date, reason, answeredBy }
-  }
-}
-
-function answersById(lines: readonly AccessLine[]): Map<string, readonly AccessLine[]> {
-  return groupBy(
-    lines.filter(({ verb, by }) => verb === 'allow' && by === 'answer'),
-    ({ id, waitId = id }) => waitId,
-  )
-}
 
 /** Throws for a wait that would never be due, as after a mistyped year. One day allows for another time zone. */
 export function rejectFutureWaits({ waits }: Decisions, clock: Instant | undefined): void {

@@ -3,7 +3,7 @@
 import { isRecord, recordOf } from '#base/json'
 import type { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
-import type { Deployed } from '#policies/needs/deployed-objects'
+import type { Deployed } from './deployed-objects'
 import { contentOf, deletedFile, isKustomization, mayHavePolicy, refOfManifest } from './policy-manifest'
 import type { PolicyRelease } from './policy-release'
 

@@ -10,7 +10,7 @@ import { carriesPort, routesBetween } from '#network/istio/wire-routes'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import { type FlowEvaluator, hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import { type AuditEndpoint, peerDestinations } from '#network/policy/audit/flow-endpoints'
-import type { DecidedConnection, Denial } from '#policies/decisions/decisions'
+import type { DecidedConnection, Denial } from '#policies/store/decisions'
 import { type Result, resultOf } from './replay-record'
 
 /** Returns a lookup of the denials that name a connection. That of a DNS name also covers a call to one of its bare addresses. */

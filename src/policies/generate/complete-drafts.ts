@@ -1,12 +1,12 @@
 /** Adds the rules for the parts of a recorded connection that its flows lack: other backends, nodes and addresses. */
 
+import { directions } from '#policies/access/access'
 import { type Need, subjectOf, type Use } from '#policies/needs/need'
 import { rulesOfUses } from '#policies/plans/rules-of-uses'
 import type { PodInventory } from '#policies/record/select-pods'
 import { rulePeerOfOwner } from '#policies/rules/peer-rules'
 import { addRule } from '#policies/rules/rule-draft'
 import type { WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
-import { directions } from '#policies/standing/judge-need'
 
 /** `needs` have worked, and have not ended. Their owners can be those of another inventory of the same flows. */
 export function completeDrafts(

@@ -1,5 +1,6 @@
 /** Says which policies deny a connection, and what the input lacks to judge one. A review with a record leaves this out, because its default deny is the cause. */
 
+import { distinctValues } from '#base/distinct-values'
 import { printRef } from '#base/finding'
 import { hopsOfPair } from '#network/policy/audit/explain-pair'
 import { decideHop } from '#network/policy/evaluate/evaluate-direction'
@@ -7,7 +8,7 @@ import type { Assessed } from '#policies/assessment/namespace-view'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { type Need, sides } from '#policies/needs/need'
 import type { Obstacle } from '#policies/standing/judge-need'
-import { distinctValues, type Fact } from './facts'
+import type { Fact } from './facts'
 import type { Item } from './item'
 
 export function withCauses<Given extends Item>(view: Assessed, item: Given): Given {

@@ -3,6 +3,7 @@
  * drafted rules, which the gate compares with it.
  */
 
+import { distinctValues } from '#base/distinct-values'
 import { printIp } from '#base/ip'
 import { canAllowName } from '#diagnosis/context/platform/plugin-view'
 import type { KnownService } from '#flows/directory'
@@ -19,6 +20,7 @@ import {
   entityEnd,
   everyAddressExcept,
   everyone,
+  isPing,
   nodeEntities,
   podsIn,
   publicClientEnds,
@@ -30,9 +32,8 @@ import { distinctEnds } from '#policies/access/access-text'
 import { endsBehind, podsWithLabels, portsBehind, tunnelEndsOf } from '#policies/access/platform-access'
 import { platformFactsOf } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import type { Decisions } from '#policies/decisions/decisions'
 import { idOfNeed } from '#policies/decisions/ids'
-import { endOfLabeledPods, endsOfOwner } from '#policies/decisions/owner-ends'
+import { endsOfOwner } from '#policies/decisions/owner-ends'
 import { idOfLine } from '#policies/decisions/range-lines'
 import { theInternet } from '#policies/needs/address-ranges'
 import type { Widening } from '#policies/needs/need'
@@ -40,7 +41,6 @@ import {
   type End,
   type GroupEnds,
   homeOf,
-  isPing,
   type Need,
   nameOfNeed,
   type Side,
@@ -54,7 +54,8 @@ import type { PodInventory } from '#policies/record/select-pods'
 import type { DeclaredEnd } from '#policies/rules/declared-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
 import type { Judging } from '#policies/standing/judging'
-import { distinctValues } from './facts'
+import type { Decisions } from '#policies/store/decisions'
+import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { Item } from './item'
 import { isUnnamable } from './side-effects'
 

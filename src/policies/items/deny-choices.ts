@@ -1,5 +1,6 @@
 /** The choice that blocks the connections of an item, with what it leaves open and what else it cuts. */
 
+import { distinctValues } from '#base/distinct-values'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isAllowedById } from '#policies/decisions/decided-needs'
@@ -9,7 +10,6 @@ import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { hasWorked, isGuessed, isPrediction, keyOfNeed, type Need, needTitle } from '#policies/needs/need'
 import type { Blocked } from '#policies/standing/blocked'
 import { blocking, type Choice, choice, type Risk } from './choices'
-import { distinctValues } from './facts'
 import type { Grouped } from './group-needs'
 import { risksOfDenial } from './neighbor-servers'
 import { deniedNamespaceOf } from './sets-of-item'

@@ -1,6 +1,5 @@
 /** The facts that items of several codes state. They are plain data: times are in RFC 3339, and days are UTC dates. */
 
-import { sortedJson } from '#base/json'
 import { printDay, printInstant } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { AppliedDifference } from '#policies/assessment/denied-today'
@@ -159,9 +158,4 @@ export function evidenceFacts(needs: readonly Need[]): readonly Fact[] {
 export function declaredFacts(needs: readonly Need[]): readonly Fact[] {
   const declarations = [...new Set(needs.flatMap(({ reasons }) => [...reasons]))]
   return declarations.length === 0 ? [] : [{ kind: 'declared', declarations }]
-}
-
-/** Removes the values with equal content. The needs of one item often have equal facts and risks. */
-export function distinctValues<Value>(values: readonly Value[]): readonly Value[] {
-  return values.length < 2 ? values : [...new Map(values.map((value) => [sortedJson(value), value])).values()]
 }

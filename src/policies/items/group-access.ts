@@ -2,6 +2,7 @@
 
 import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { isPing } from '#policies/access/access'
 import { hasSingleConnection } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { beforeAnyDecision } from '#policies/assessment/assess-cluster'
@@ -21,7 +22,6 @@ import { portsOfCall } from '#policies/needs/group-calls'
 import {
   type ClusterNeeds,
   type GroupEnds,
-  isPing,
   isPrediction,
   type Need,
   namespacesOf,

@@ -1,12 +1,13 @@
 /** Joins items that have one cause into one, whose id decides each of them. Their own ids keep working. */
 
+import { distinctValues } from '#base/distinct-values'
 import { groupBy } from '#base/group-by'
 import { compareText, joinWithLimit } from '#base/text'
-import { itemId } from '#policies/decisions/ids'
 import type { Need, Side } from '#policies/needs/need'
+import { itemId } from '#policies/store/item-id'
 import { reviewSections } from '#wire/review-sections'
 import { blocking, type Choice } from './choices'
-import { type BlockedFact, distinctValues, evidenceFacts, type Fact } from './facts'
+import { type BlockedFact, evidenceFacts, type Fact } from './facts'
 import type { AnySituation, Item, ListedItem } from './item'
 
 export type JoinedItems<Situation extends AnySituation = AnySituation> = readonly [

@@ -2,9 +2,10 @@
 
 import { canAllowName, policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import type { PeerMatch } from '#network/policy/rules/policy-rule'
-import { type ItemKind, itemId } from '#policies/decisions/ids'
 import { lastingRangeOf } from '#policies/needs/lasting-range'
 import { type Need, portTitle } from '#policies/needs/need'
+import type { ItemKind } from '#policies/store/item-id'
+import { itemId } from '#policies/store/item-id'
 import { isWrittenFor } from './allowed-parts'
 import { choice } from './choices'
 import { type ListedItem, withOnlyId } from './item'

@@ -4,16 +4,15 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import { isPing } from '#policies/access/access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isDeniedToday } from '#policies/assessment/denied-today'
 import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, removableObstacles, viewOf } from '#policies/assessment/namespace-view'
-import { itemId } from '#policies/decisions/ids'
 import {
   type ClusterNeeds,
   hasOnlyFailed,
   homeOf,
-  isPing,
   isRecorded,
   type Need,
   namespacesOf,
@@ -26,6 +25,7 @@ import { blockedOf } from '#policies/standing/blocked'
 import { failsOnReconnect } from '#policies/standing/fails-on-reconnect'
 import type { Obstacle } from '#policies/standing/judge-need'
 import type { Standing } from '#policies/standing/standing'
+import { itemId } from '#policies/store/item-id'
 import { overridesNamespaces } from '#policies/trial/affected-policies'
 import type { Trial } from '#policies/trial/list-trials'
 import { irregularityOf } from './irregularity'

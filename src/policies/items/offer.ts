@@ -4,10 +4,10 @@ import { printPortRange } from '#base/port-range'
 import { parsePrefixOrIp } from '#base/prefix'
 import { canAllowName } from '#diagnosis/context/platform/plugin-view'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { itemId } from '#policies/decisions/ids'
 import { endsOfGroups, patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { type GroupEnds, isGuessed, knownAddressesOf, type Need, portTitle, type Widening } from '#policies/needs/need'
 import { printGroup } from '#policies/record/pod-groups'
+import { itemId } from '#policies/store/item-id'
 import type { Admitted, Item } from './item'
 
 export type Offering = Pick<ClusterAssessment, 'clusterNeeds' | 'context' | 'inventory' | 'namedGroupsOf'>

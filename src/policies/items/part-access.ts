@@ -5,7 +5,8 @@ import { groupBy } from '#base/group-by'
 import { refOf } from '#objects/model/meta'
 import { accessOf, type RuleAccess } from '#policies/access/access-of'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { policiesInFiles, type Workspace } from '#policies/assessment/workspace'
+import type { Workspace } from '#policies/store/workspace'
+import { policiesInFiles } from '#policies/store/workspace'
 import type { RulePart } from './item'
 
 export function accessOfParts(workspace: Workspace, parts: readonly RulePart[]): readonly RuleAccess[] {

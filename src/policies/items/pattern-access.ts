@@ -11,6 +11,7 @@ import {
   type AccessSet,
   accessPort,
   allPorts,
+  directions,
   podsIn,
   publicClientEnds,
 } from '#policies/access/access'
@@ -21,7 +22,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { platformFactsOf } from '#policies/assessment/assessed-access'
 import type { Baseline } from '#policies/assessment/baselines'
 import { type Assessed, hasDefaultDeny, isHeld, viewOf } from '#policies/assessment/namespace-view'
-import { endOfLabeledPods, endsOfOwner } from '#policies/decisions/owner-ends'
+import { endsOfOwner } from '#policies/decisions/owner-ends'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { portsOfPattern } from '#policies/patterns/port-sets'
@@ -32,7 +33,7 @@ import { populationOf } from '#policies/reach/population'
 import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
 import { anyNamespace } from '#policies/record/required-labels'
 import type { PodInventory } from '#policies/record/select-pods'
-import { directions } from '#policies/standing/judge-need'
+import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import { endsOfApiServer, endsOfHost } from './chosen-access'
 
 export function accessOfPattern(assessment: ClusterAssessment, pattern: Pattern): readonly AccessSet[] {

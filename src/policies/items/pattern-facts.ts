@@ -1,16 +1,13 @@
 /** The facts that relate the connections of an item to patterns. */
 
+import { distinctValues } from '#base/distinct-values'
 import { judgeGuarantee } from '#policies/assessment/judge-guarantees'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { endsOfGroups, patternOfNeed } from '#policies/decisions/pattern-of-need'
-import {
-  guaranteeAgainst,
-  guaranteesAgainstNewPods,
-  isTunnelToWaypoint,
-  type StatedPattern,
-} from '#policies/decisions/stated-patterns'
+import { guaranteeAgainst, guaranteesAgainstNewPods, isTunnelToWaypoint } from '#policies/decisions/stated-patterns'
 import type { Need, Widening } from '#policies/needs/need'
-import { distinctValues, type Fact } from './facts'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
+import type { Fact } from './facts'
 
 const maxPatterns = 3
 

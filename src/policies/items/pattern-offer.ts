@@ -1,21 +1,17 @@
 /** A further id of an item, which stores patterns. */
 
+import { distinctValues } from '#base/distinct-values'
 import { addressBitsOf, parsePrefixOrIp } from '#base/prefix'
 import { canAllowName } from '#diagnosis/context/platform/plugin-view'
-import { itemId } from '#policies/decisions/ids'
 import { patternOfNeed } from '#policies/decisions/pattern-of-need'
-import {
-  overlapsNeed,
-  patternsWith,
-  type StatedPattern,
-  type Stating,
-  statePattern,
-} from '#policies/decisions/stated-patterns'
+import { overlapsNeed, patternsWith, type Stating } from '#policies/decisions/stated-patterns'
 import { addressesOf, type Need, type Side, type Widening } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { type Pattern, type PatternEnd, printEnd, printPorts } from '#policies/patterns/pattern'
+import { itemId } from '#policies/store/item-id'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
+import { statePattern } from '#policies/store/pattern-decisions'
 import { type Choice, choice, type DescribedEnd, type Risk } from './choices'
-import { distinctValues } from './facts'
 import { type Item, withOnlyId } from './item'
 import type { Offering } from './offer'
 

@@ -1,5 +1,6 @@
 /** A CronJob that has not run yet can be a deleted one under a new name. Only the user knows, so its item offers those calls. */
 
+import { distinctValues } from '#base/distinct-values'
 import { groupBy } from '#base/group-by'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
@@ -10,7 +11,6 @@ import { printGroup } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { judgeNeed } from '#policies/standing/judge-need'
 import { choice } from './choices'
-import { distinctValues } from './facts'
 import { isUnexplained } from './irregularity'
 import type { Item } from './item'
 import { patternOffer, patternsOfNeed, risksOfPattern } from './pattern-offer'

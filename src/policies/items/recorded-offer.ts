@@ -1,12 +1,13 @@
 /** The further id of an item with a range, which allows only the addresses or ports that were recorded. */
 
+import { distinctValues } from '#base/distinct-values'
 import { idOfDeclinedRange } from '#policies/decisions/decided-needs'
-import { idOfNeed, itemId } from '#policies/decisions/ids'
+import { idOfNeed } from '#policies/decisions/ids'
 import { theInternet } from '#policies/needs/address-ranges'
 import { countUse, isRegular } from '#policies/needs/count-use'
 import { homeOf, isGuessed, isPrediction, knownAddressesOf, type Need, needTitle } from '#policies/needs/need'
+import { itemId } from '#policies/store/item-id'
 import { type Choice, choice, type Risk } from './choices'
-import { distinctValues } from './facts'
 import { type Item, type ListedItem, withOnlyId } from './item'
 import { idOfAllOffers } from './join-items'
 import { idOfOffer, type Offering } from './offer'

@@ -7,13 +7,13 @@ import { accessOf } from '#policies/access/access-of'
 import { compareWith } from '#policies/access/beyond'
 import { selectsPod } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { policiesInFiles } from '#policies/assessment/workspace'
 import { requirementsOfSelector } from '#policies/reach/pod-requirements'
 import { membersOfSet } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { selectorOfLabels } from '#policies/record/required-labels'
 import { type PodInventory, selectionOf } from '#policies/record/select-pods'
 import type { Judging } from '#policies/standing/judging'
+import { policiesInFiles } from '#policies/store/workspace'
 
 /**
  * True if a selector requires a label, and matches no running workload but these and those with the same labels.

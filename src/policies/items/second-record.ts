@@ -8,9 +8,9 @@ import { parseInstant } from '#flows/instant'
 import type { Meta } from '#objects/model/meta'
 import { closedToday } from '#policies/assessment/denied-today'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { itemId } from '#policies/decisions/ids'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { lastChangeIn } from '#policies/standing/contradiction'
+import { itemId } from '#policies/store/item-id'
 
 export function wasReviewedBefore(assessed: Assessed, owner: PodOwner): boolean {
   return isOlderThanPolicies(assessed, assessed.context.cluster.workloads.get(printOwner(owner))?.meta)

@@ -6,8 +6,8 @@ import type { Access, AccessPort } from '#policies/access/access'
 import { allowedBy } from '#policies/access/access-line'
 import { containsPorts, within } from '#policies/access/beyond'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import type { Decisions } from '#policies/decisions/decisions'
 import { portRangeOf } from '#policies/decisions/waits'
+import type { Decisions } from '#policies/store/decisions'
 import { accessOfParts } from './part-access'
 
 export function isPartOfUsedPorts(

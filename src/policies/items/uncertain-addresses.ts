@@ -1,7 +1,8 @@
 /** Recognizes the calls to a bare address that a rule for a DNS name may or may not admit. */
 
+import { isPing } from '#policies/access/access'
 import { type Assessed, editableDirections } from '#policies/assessment/namespace-view'
-import { isGuessed, isPing, type Need } from '#policies/needs/need'
+import { isGuessed, type Need } from '#policies/needs/need'
 import { allowingRules } from './rule-parts'
 
 /** True if only uncertain rules match the outside address of a call, so that a rule for the address would settle it. */

@@ -7,6 +7,7 @@ import { pluralize } from '#base/text'
 import { classifyAddress } from '#flows/address'
 import { type AddressIdentity, isLinkLocal } from '#flows/identify-peer'
 import { printDay } from '#flows/instant'
+import { isPing } from '#policies/access/access'
 import type { ObservedConnection } from '#policies/record/gather-flows'
 import type { Traffic } from '#policies/record/traffic'
 import { minPublicClients } from '#policies/rules/public-clients'
@@ -19,7 +20,6 @@ import {
   anyAddress,
   hasOnlyFailed,
   isDeclared,
-  isPing,
   isRecorded,
   keyOfServerPort,
   type NeedBundle,

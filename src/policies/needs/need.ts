@@ -309,8 +309,6 @@ export function needTitle(need: NeedEnds): string {
   return `${need.source.title} → ${need.target.title}${portTitle(need)}`
 }
 
-export const isPing = ({ protocol }: Pick<Need, 'protocol'>): boolean => protocol.startsWith('ICMP')
-
 export const keyOfServerPort = ({ target, port, protocol }: Need): string => `${target.key} ${port}/${protocol}`
 
 export const isGuessed = ({ uses }: Need): boolean => uses.some(({ isGuess }) => isGuess)

@@ -5,6 +5,7 @@ import type { PortRange } from '#base/port-range'
 import { pluralize } from '#base/text'
 import { labelsMatchSelector } from '#objects/model/meta'
 import { resolvePort } from '#objects/model/pod'
+import { isPing } from '#policies/access/access'
 import { kernelPorts, serverAddressOf } from '#policies/record/gather-flows'
 import { isCreatedAnew } from '#policies/record/label-meanings'
 import { groupOf, type PodGroup, printGroup, statedGroupOf } from '#policies/record/pod-groups'
@@ -19,7 +20,6 @@ import {
   anyAddress,
   type End,
   hasOnlyFailed,
-  isPing,
   isRecorded,
   keyOfNeed,
   type NeedBundle,

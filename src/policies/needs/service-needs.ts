@@ -5,11 +5,12 @@ import { memoize } from '#base/memoize'
 import type { DirectoryIndex, KnownService, KnownServicePort } from '#flows/directory'
 import { labelsMatchSelector } from '#objects/model/meta'
 import { resolvePort } from '#objects/model/pod'
+import { isPing } from '#policies/access/access'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { ownersMatching, type PodInventory, selectionOf } from '#policies/record/select-pods'
 import type { DeclaredEnd } from '#policies/rules/declared-rules'
 import { declaredPlaces } from './declared-needs'
-import { addNeed, type End, hasOnlyFailed, isPing, type NeedDraft } from './need'
+import { addNeed, type End, hasOnlyFailed, type NeedDraft } from './need'
 import { type NeedSources, serviceBundle } from './recorded-needs'
 
 export function addServiceNeeds(needs: Map<string, NeedDraft>, sources: NeedSources): void {

@@ -18,12 +18,12 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { findExternalRanges } from '#network/policy/matrix/external-ranges'
 import type { Direction, PeerMatch } from '#network/policy/rules/policy-rule'
+import { directions } from '#policies/access/access'
 import type { NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, unlabeledPodOf } from '#policies/assessment/namespace-view'
 import { strangerOf } from '#policies/items/rule-parts'
 import { anyAddress } from '#policies/needs/need'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
-import { directions } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
 
 /** One endpoint of a class. */

@@ -23,7 +23,7 @@ import { earlierPoliciesOf, findDenyLeak, indexWithOnly, type NamedPolicies } fr
 import { mayPass } from '#policies/assessment/judge-absent-ends'
 import { isDecided } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
-import { exceptionsTo, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { exceptionsTo, patternsWith } from '#policies/decisions/stated-patterns'
 import { accessOfDenyRule } from '#policies/deny/deny-rule'
 import type { DenyDraft } from '#policies/deny/draft-deny-rules'
 import { gateDenyPolicies } from '#policies/deny/gate-deny-policies'
@@ -39,6 +39,7 @@ import { populationOf } from '#policies/reach/population'
 import { judgeNeed, type NeedVerdict } from '#policies/standing/judge-need'
 import { createJudging } from '#policies/standing/judging'
 import { createLedger } from '#policies/standing/ledger'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { cannotEnforce } from './write-deny-policies'
 
 /** `namespace` is set if only that one is reviewed. */

@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { matchesSelector } from '#objects/model/selector'
+import { isPing } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { beforeAnyDecision } from '#policies/assessment/assess-cluster'
 import {
@@ -16,7 +17,6 @@ import {
 } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { idOfAccess } from '#policies/decisions/ids'
-import type { Permit } from '#policies/decisions/permits'
 import { accessOfNeed } from '#policies/items/chosen-access'
 import { removableLaterObstacles } from '#policies/items/codes/connection-unknown'
 import { obstaclesOfNextRelease } from '#policies/items/codes/rule-fragile'
@@ -28,7 +28,6 @@ import { statedCallOf } from '#policies/needs/group-calls'
 import {
   type End,
   type GroupEnds,
-  isPing,
   isPrediction,
   keyOfNeed,
   type Need,
@@ -45,6 +44,7 @@ import { type PeerRule, rulePeerOfOwner } from '#policies/rules/peer-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
 import type { Obstacle } from '#policies/standing/judge-need'
 import { doubtsOfRanges } from '#policies/standing/judge-need'
+import type { Permit } from '#policies/store/permits'
 import type { Addition } from './draft-permits'
 import { draftPermits, rejectUnchosen } from './draft-permits'
 import { factsOfNeed } from './line-facts'

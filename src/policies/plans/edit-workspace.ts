@@ -3,16 +3,16 @@
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import type { StoredFile } from '#policies/assessment/decision-store'
-import { homeFileOf, ownFilesOf, parseAccessOf, rootFileOf, storedTextAt } from '#policies/assessment/decision-store'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
-import type { NamespaceInput, Workspace } from '#policies/assessment/workspace'
-import { storeOf, withStoredFiles } from '#policies/assessment/workspace'
-import { isReviewFile } from '#policies/decisions/decisions'
-import { addDecisionLines, removeDecisionLines } from '#policies/decisions/decisions-text'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import type { Edits } from '#policies/reconcile/edit-policy'
 import { listInKustomization } from '#policies/reconcile/list-in-kustomization'
+import type { StoredFile } from '#policies/store/decision-store'
+import { homeFileOf, ownFilesOf, parseAccessOf, rootFileOf, storedTextAt } from '#policies/store/decision-store'
+import { isReviewFile } from '#policies/store/decisions'
+import { addDecisionLines, removeDecisionLines } from '#policies/store/decisions-text'
+import type { NamespaceInput, Workspace } from '#policies/store/workspace'
+import { storeOf, withStoredFiles } from '#policies/store/workspace'
 
 /** The files that were edited for each namespace. A policy has its key in `files`, and a text file has its path. */
 export type EditedPaths = ReadonlyMap<string, ReadonlySet<string>>

@@ -1,10 +1,10 @@
 /** Keeps the acceptances of wide rules in step with Portolan's own edits of those rules. */
 
+import { directions } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { printDecision } from '#policies/decisions/decisions-text'
 import { openItems } from '#policies/items/codes/rule-open'
-import { directions } from '#policies/standing/judge-need'
+import { printDecision } from '#policies/store/decisions-text'
 import { type DecisionId, type Edited, editDecisions, joinPaths, removeDecisions } from './edit-workspace'
 
 /** An accepted rule stays accepted. The edit from `before` to `after` must add only rules that the user has chosen. */

@@ -3,9 +3,10 @@
 import { badRequest } from '#diagnosis/context/query-error'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { findAddedViolation, judgeGuarantee } from '#policies/assessment/judge-guarantees'
-import { patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { patternsWith } from '#policies/decisions/stated-patterns'
 import { describeExample } from '#policies/items/codes/guarantee-violated'
 import type { Example } from '#policies/reach/find-possible'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
 
 export type BrokenGuarantee = { readonly guarantee: StatedPattern; readonly example: Example }
 

@@ -3,18 +3,13 @@
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { noDecisions } from '#policies/decisions/decisions'
-import {
-  printDecision,
-  printQuestion,
-  removeDecisionLines,
-  removeQuestionLines,
-} from '#policies/decisions/decisions-text'
 import { idOfNeed } from '#policies/decisions/ids'
 import { waitOf } from '#policies/decisions/waits'
 import { idOfWideAcceptance, undecidedItems } from '#policies/items/codes/connection-undecided'
 import type { ListedItem } from '#policies/items/item'
 import { homeOf, isRecorded, type Need, namespacesOf, needTitle } from '#policies/needs/need'
+import { noDecisions } from '#policies/store/decisions'
+import { printDecision, printQuestion, removeDecisionLines, removeQuestionLines } from '#policies/store/decisions-text'
 import type { Choices } from './choose-items'
 import {
   type DecisionId,

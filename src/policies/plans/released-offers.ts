@@ -1,10 +1,10 @@
 /** The ids under which 0.9.0 offered one connection for all pods with some labels. Each still stores its pattern. */
 
+import { distinctValues } from '#base/distinct-values'
 import { groupBy } from '#base/group-by'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { itemId, mergedKeysOf } from '#policies/decisions/ids'
+import { mergedKeysOf } from '#policies/decisions/ids'
 import { deniedItem } from '#policies/items/codes/connection-denied'
-import { distinctValues } from '#policies/items/facts'
 import { viewOfNeed } from '#policies/items/group-access'
 import { alone } from '#policies/items/group-needs'
 import type { Item } from '#policies/items/item'
@@ -16,6 +16,7 @@ import type { PatternEnd } from '#policies/patterns/pattern'
 import { labelsOfProgram, labelsOfVersions } from '#policies/record/choose-labels'
 import { selectorOfLabels } from '#policies/record/required-labels'
 import { isValidSelector, type PodInventory } from '#policies/record/select-pods'
+import { itemId } from '#policies/store/item-id'
 
 /** Returns the offers with these ids, which no review lists any more. */
 export function releasedOffers(assessment: ClusterAssessment, ids: readonly string[]): readonly Item[] {

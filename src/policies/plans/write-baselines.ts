@@ -1,6 +1,6 @@
 /** Stores and withdraws the lines for every pod: the baselines, and the DNS proxy. */
 
-import { podsIn } from '#policies/access/access'
+import { directions, podsIn } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { beforeAnyDecision } from '#policies/assessment/assess-cluster'
 import {
@@ -23,7 +23,10 @@ import { anyNamespace } from '#policies/record/required-labels'
 import type { PeerRule } from '#policies/rules/peer-rules'
 import { rulePeerOfOwner } from '#policies/rules/peer-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
-import { directions } from '#policies/standing/judge-need'
+import { titleOfDecision } from '#policies/store/decisions'
+import { printDecision } from '#policies/store/decisions-text'
+import { dnsProxyId } from '#policies/store/item-id'
+import type { Permit } from '#policies/store/permits'
 import { allowPermits, heldNamespacesOf, withdrawIds } from './change-lines'
 import type { Choices } from './choose-items'
 import { draftPermits, permitsForDns, rejectUnchosen } from './draft-permits'

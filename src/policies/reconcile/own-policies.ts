@@ -11,10 +11,10 @@ import { accessOf, isOfPortolan } from '#policies/access/access-of'
 import { beyond } from '#policies/access/beyond'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { defaultDenyName } from '#policies/assessment/namespace-view'
-import { policiesInFiles } from '#policies/assessment/workspace'
 import type { CompilePlatform, PlacedAccess, RuleHome } from '#policies/compile/compiled-rule'
 import { keyOfPlaced, reachesSameServices } from '#policies/compile/compiled-rule'
 import { homeOfPods } from '#policies/compile/permit-forms'
+import { policiesInFiles } from '#policies/store/workspace'
 
 /** Lets kubectl apply the default deny after the other policies, whatever their kinds. */
 export const defaultDenyLabel = 'portolan.dev/default-deny'

@@ -1,5 +1,6 @@
 /** The one form and order in which the ends and ports of rules are printed, so that equal access has equal text. */
 
+import { distinctValues } from '#base/distinct-values'
 import { ipToBigint, printIp } from '#base/ip'
 import { sortedJson } from '#base/json'
 import { type Prefix, printPrefix } from '#base/prefix'
@@ -10,7 +11,6 @@ import { blocksOf, namespaceOfEnd } from '#policies/access/access'
 import { printAccessEnd } from '#policies/access/access-text'
 import { isOneAddress } from '#policies/access/index-access'
 import { requirementsOf } from '#policies/access/subtract-pods'
-import { distinctValues } from '#policies/items/facts'
 import { anyNamespace, labelsText } from '#policies/record/required-labels'
 import { compareAccessPorts } from '#policies/rules/draft-access'
 

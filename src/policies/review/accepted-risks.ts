@@ -1,12 +1,11 @@
 /** Sorts acceptances by what they accept. A line of the decisions file has only an id, so each possible id is computed. */
 
 import { groupBy } from '#base/group-by'
+import { directions } from '#policies/access/access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { idOfBaseline, takenBaselines } from '#policies/assessment/baselines'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { closedCluster } from '#policies/decisions/closed-cluster'
-import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
-import { dnsProxyId, idsOfNeed } from '#policies/decisions/ids'
+import { idsOfNeed } from '#policies/decisions/ids'
 import { idOfWideAcceptance } from '#policies/items/codes/connection-undecided'
 import { openItems } from '#policies/items/codes/rule-open'
 import { idOfWideRule } from '#policies/items/codes/rule-wide'
@@ -14,7 +13,10 @@ import { unseenIdOf } from '#policies/items/listing'
 import { idOfLack, type LackKind, lackKinds, lackOf } from '#policies/items/record-lacks'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import { needTitle, workloadEnd } from '#policies/needs/need'
-import { directions } from '#policies/standing/judge-need'
+import { closedCluster } from '#policies/store/closed-cluster'
+import type { Decision } from '#policies/store/decisions'
+import { titleOfDecision } from '#policies/store/decisions'
+import { dnsProxyId } from '#policies/store/item-id'
 
 /**
  * Besides the lacks of the record: a `workload` that was not seen, a `fragile` rule, a connection that stays

@@ -1,14 +1,13 @@
 /** Adds the default deny that each reviewed namespace lacks, so that the review sees what it would block. */
 
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { podsIn } from '#policies/access/access'
+import { directions, podsIn } from '#policies/access/access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
-import { rememberedDirections } from '#policies/assessment/workspace'
 import { changeLines } from '#policies/plans/change-lines'
 import { factsOfDns, permitsForDns, rejectUnchosen } from '#policies/plans/draft-permits'
 import type { Edited } from '#policies/plans/edit-workspace'
-import { directions } from '#policies/standing/judge-need'
+import { rememberedDirections } from '#policies/store/workspace'
 
 /** `closed` has the directions that the review closes in each namespace, and `assumed` those whose default deny the files lack. */
 export type Closing = Edited & Readonly<Record<'closed' | 'assumed', ReadonlyMap<string, readonly Direction[]>>>

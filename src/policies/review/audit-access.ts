@@ -24,7 +24,6 @@ import { containsPorts } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { selectsPod } from '#policies/assessment/assessed-access'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
-import type { Decisions } from '#policies/decisions/decisions'
 import type { ClosedDirections } from '#policies/items/list-items'
 import { countSuccesses } from '#policies/needs/count-use'
 import type { Need, Side } from '#policies/needs/need'
@@ -38,6 +37,7 @@ import { namesOfPeer, unknownName } from '#policies/reach/outside-members'
 import type { Member } from '#policies/reach/population'
 import { populationOf } from '#policies/reach/population'
 import type { PodOwner } from '#policies/record/pod-owners'
+import type { Decisions } from '#policies/store/decisions'
 
 /** `server` ends with the ports. `lastUsed` is absent if the record has no success. */
 export type AuditedAccess = {

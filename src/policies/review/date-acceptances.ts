@@ -2,9 +2,9 @@
 
 import { printDay } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { dateNewAcceptances } from '#policies/decisions/date-acceptances'
 import { presentTimeOf } from '#policies/decisions/waits'
 import { type Edited, editDecisionFiles } from '#policies/plans/edit-workspace'
+import { dateNewAcceptances } from '#policies/store/date-acceptances'
 
 /** `given` is the review before the command. Only files that the command has edited can change. */
 export function withDatedAcceptances(given: ClusterAssessment, { workspace, paths }: Edited): Edited {

@@ -3,7 +3,7 @@
 import { printRef } from '#base/finding'
 import { parseIp } from '#base/ip'
 import { type Assessed, viewOfPolicy } from '#policies/assessment/namespace-view'
-import { type ItemKind, idOfNeed } from '#policies/decisions/ids'
+import { idOfNeed } from '#policies/decisions/ids'
 import { waitDays } from '#policies/decisions/waits'
 import { findPolicyPlace, lineOfField } from '#policies/files/policy-files'
 import type { AnswerVerb, Choice } from '#policies/items/choices'
@@ -14,6 +14,7 @@ import { admittedBy } from '#policies/items/offer'
 import { groupRisks } from '#policies/items/side-effects'
 import { teamsOf } from '#policies/items/teams'
 import type { End, Need } from '#policies/needs/need'
+import type { ItemKind } from '#policies/store/item-id'
 import type { ReviewSection } from '#wire/review-sections'
 
 export type ReviewItem<Situation extends AnySituation> = {

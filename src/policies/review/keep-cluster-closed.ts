@@ -1,13 +1,13 @@
 /** Remembers `--start all`, and lists each namespace that has stayed open since. */
 
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { homeFileOf, parseDecisionsOf } from '#policies/assessment/decision-store'
-import { closedCluster } from '#policies/decisions/closed-cluster'
-import { printDecision } from '#policies/decisions/decisions-text'
 import { isClusterClosed, type NamespaceOpen, openNamespaceItems } from '#policies/items/codes/namespace-open'
 import type { ListedItem } from '#policies/items/item'
 import { type Choices, reasonsOf } from '#policies/plans/choose-items'
 import { type DecisionLine, editDecisions, joinPaths } from '#policies/plans/edit-workspace'
+import { closedCluster } from '#policies/store/closed-cluster'
+import { homeFileOf, parseDecisionsOf } from '#policies/store/decision-store'
+import { printDecision } from '#policies/store/decisions-text'
 import type { Outcome } from './close-namespaces'
 import { namespacesToStart } from './namespaces-to-start'
 

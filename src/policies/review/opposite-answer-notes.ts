@@ -6,9 +6,9 @@ import { memoize } from '#base/memoize'
 import type { StoredAccess } from '#policies/access/access-line'
 import { accessFile, deniesSet, namespacesOfLine } from '#policies/access/access-line'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { decisionsFile, titleOfDecision } from '#policies/decisions/decisions'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { reviewFinding } from '#policies/findings/review-findings'
+import { decisionsFile, titleOfDecision } from '#policies/store/decisions'
 
 export function oppositeAnswerNotes({
   decisions,

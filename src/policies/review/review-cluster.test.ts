@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { createContext } from '#diagnosis/context/context'
 import { parseCluster } from '#objects/manifests/parse-cluster'
-import { storedInputOf } from '#policies/assessment/decision-store'
+import { storedInputOf } from '#policies/store/decision-store'
 import { at, directory } from '../../../test/support/observed'
 import { call, payObjects, workload } from '../../../test/support/review'
 import { queryReviewer } from './review-cluster'

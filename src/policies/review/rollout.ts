@@ -2,6 +2,7 @@
 
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
+import { directions } from '#policies/access/access'
 import { closedToday, enforcedToday } from '#policies/assessment/denied-today'
 import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
 import { allowingRules } from '#policies/items/rule-parts'
@@ -9,7 +10,6 @@ import { isClusterDns } from '#policies/needs/dns-needs'
 import { subjectOf, workloadEnd } from '#policies/needs/need'
 import { accessChanges } from '#policies/plans/access-difference'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { directions } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
 
 /**

@@ -11,13 +11,14 @@ import {
   findGuarantee,
   matchDraft,
 } from '#policies/assessment/enforced-guarantees'
-import { parseInput } from '#policies/assessment/workspace'
-import { exceptionsTo, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { exceptionsTo } from '#policies/decisions/stated-patterns'
 import type { DenyDraft } from '#policies/deny/draft-deny-rules'
 import { findDeniedHostWorkloads, printHostWorkload } from '#policies/deny/host-pods'
 import { hasAddress, metadataAddresses } from '#policies/deny/spare-platform'
 import { haveSameMeaning, policiesByName } from '#policies/files/deployed-state'
 import { podEndsOf } from '#policies/patterns/pattern'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
+import { parseInput } from '#policies/store/workspace'
 import type { Outcome } from './close-namespaces'
 
 export type DenyPolicySummary = {

@@ -1,8 +1,8 @@
 /** The access that a rule for a mesh's tunnel port gives beyond one port of one server, as plain data for a summary. */
 
+import { distinctValues } from '#base/distinct-values'
 import { isPlainRoute, routesBetween, type WireRoute } from '#network/istio/wire-routes'
 import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
-import { distinctValues } from '#policies/items/facts'
 import { memberOfWaypoint, meshEndOf, portsOfRoute, waypointsIn } from '#policies/reach/mesh-access'
 import { possiblePeersOf } from '#policies/reach/neighbors'
 import { type Member, type Population, populationOf, presentOwnersOf } from '#policies/reach/population'

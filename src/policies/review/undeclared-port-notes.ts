@@ -5,11 +5,11 @@ import { matchesGlob } from '#base/glob'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { isPods, podEndsOf, printEnd } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { type Member, type PopulationSources, populationOf } from '#policies/reach/population'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
 
 export function undeclaredPortNotes(
   assessed: PopulationSources & Pick<Assessed, 'namespace'>,

@@ -3,15 +3,15 @@
 import { type Finding, printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { directions } from '#policies/access/access'
 import type { NamespaceFiles, NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, hasDefaultDeny, ownDirections } from '#policies/assessment/namespace-view'
-import { decisionsFile } from '#policies/decisions/decisions'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { allowingRules } from '#policies/items/rule-parts'
 import type { TeamSources } from '#policies/items/teams'
 import { needTitle } from '#policies/needs/need'
-import { directions } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
+import { decisionsFile } from '#policies/store/decisions'
 import { ownerLabelNote } from './owner-label-note'
 
 export function unreadNotes(

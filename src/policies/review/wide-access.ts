@@ -1,17 +1,17 @@
 /** The access that is wider than one workload on one port, as plain data for a summary. */
 
+import { distinctValues } from '#base/distinct-values'
 import { printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import { type Baseline, connectionOfBaseline, takenBaselines } from '#policies/assessment/baselines'
 import type { Assessed, NamespacePolicies } from '#policies/assessment/namespace-view'
-import { titleOfDecision } from '#policies/decisions/decisions'
 import { describeSelected } from '#policies/items/describe-selector'
-import { distinctValues } from '#policies/items/facts'
 import { isRarelyRecorded } from '#policies/items/rule-parts'
 import { portsTitle, selectsEveryPod, subjectTitle } from '#policies/items/rule-titles'
 import { type Breadth, laterSubjectsOf, type WideRule, wideRulesOf } from '#policies/items/wide-rules'
 import { workloadEnd } from '#policies/needs/need'
+import { titleOfDecision } from '#policies/store/decisions'
 
 /** `subject` names the pods of the policy. `ports` is null for every port. */
 export type WideAccess = {

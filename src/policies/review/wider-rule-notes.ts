@@ -2,7 +2,6 @@
 
 import { type Finding, printRef } from '#base/finding'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { selectedWith } from '#policies/items/rule-ends'
 import { wideRulesOf } from '#policies/items/wide-rules'
@@ -11,6 +10,7 @@ import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { rulesServing } from '#policies/reach/find-cuts'
 import { populationOf } from '#policies/reach/population'
 import { printOwner } from '#policies/record/pod-owners'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
 
 export function widerRuleNotes(assessed: Assessed, allowed: readonly StatedPattern[]): readonly Finding[] {
   return [...crowdNotes(assessed, allowed), ...allowed.flatMap((stated) => sameLabelNotes(assessed, stated))]

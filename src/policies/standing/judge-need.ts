@@ -10,7 +10,8 @@ import { decideHop, evaluateDirection } from '#network/policy/evaluate/evaluate-
 import type { Hop } from '#network/policy/evaluate/hops'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { isPing, type Need, rulesOfUse } from '#policies/needs/need'
+import { directions, isPing } from '#policies/access/access'
+import { type Need, rulesOfUse } from '#policies/needs/need'
 import { refusedLookupsOf } from './judge-lookups'
 import type { ClassifiedUse, Judging } from './judging'
 
@@ -39,8 +40,6 @@ export type Chance = (typeof chances)[number]
 export type UseJudging = Pick<Judging, 'evaluator' | 'revisions'> &
   Partial<Pick<Judging, 'isPluginUnknown' | 'inventory'>>
 type Port = Pick<Need, 'protocol' | 'port'>
-
-export const directions = ['ingress', 'egress'] as const
 
 export const allowed: NeedVerdict = { kind: 'allowed', obstacles: [], isPartlyAllowed: true }
 const probed: NeedVerdict = { ...allowed, kind: 'exempt', why: 'no policy filters the probes of the kubelet' }

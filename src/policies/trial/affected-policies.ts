@@ -11,7 +11,7 @@ import { type DenyPurpose, purposesOf } from '#objects/model/deny-marks'
 import { refOf } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import { matchesSelector } from '#objects/model/selector'
-import { directions } from './closed-selectors'
+import { directions } from '#policies/access/access'
 import { namespaceIndex } from './namespace-index'
 import type { Opening } from './render-trial'
 

@@ -1,4 +1,5 @@
 /** Finds the pods that are closed already. A NetworkPolicy isolates each pod that it selects, so a trial selects only those. */
+
 import { groupBy } from '#base/group-by'
 import { ipFromBigint } from '#base/ip'
 import { memoize } from '#base/memoize'
@@ -10,11 +11,10 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import type { Pod } from '#objects/model/pod'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
+import { directions } from '#policies/access/access'
 import { namespaceIndex } from './namespace-index'
 import { selectorOfLabels, widestSelectors } from './selectors'
 import { workloadsIn } from './trial-workloads'
-
-export const directions = ['ingress', 'egress'] as const satisfies readonly Direction[]
 
 /** `plugin` closes a pod that no policy selects, as AWS does in strict mode. */
 type ClosedBy = 'network-policy' | 'other-policy' | 'plugin' | 'nothing'

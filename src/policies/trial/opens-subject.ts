@@ -5,7 +5,7 @@ import { isEmptySelector } from '#network/policy/selector-text'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf, type Meta } from '#objects/model/meta'
 import type { NetworkPolicy, NetworkPolicyRule } from '#objects/model/network-policy'
-import { directions } from './closed-selectors'
+import { directions } from '#policies/access/access'
 import { printSubject, type TrialSubject } from './trial-marks'
 import { selectsAny, workloadsIn } from './trial-workloads'
 

@@ -2,12 +2,12 @@
 
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
-import { titleOfDecision } from '#policies/decisions/decisions'
 import type { AcceptedRisk } from '#policies/review/accepted-risks'
 import type { Audit } from '#policies/review/audit-review'
 import { rowOfWaiting } from '#policies/review/list-waiting'
 import { shownReportsOf } from '#policies/review/review-cluster'
 import type { Review } from '#policies/review/summarize-review'
+import { titleOfDecision } from '#policies/store/decisions'
 import { isBlocking, sectionHeadings } from '#wire/review-sections'
 import { denialResults, layOutDenials } from './denial-words'
 import { wordHeadline } from './headline'

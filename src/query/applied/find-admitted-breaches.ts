@@ -17,7 +17,6 @@ import {
   recordedUsesOf,
   succeededNeedsOf,
 } from '#policies/assessment/find-breaches'
-import type { Denial } from '#policies/decisions/decisions'
 import { portRangeOfDenial } from '#policies/decisions/denied-sets'
 import { exceptionsTo, patternsWith } from '#policies/decisions/stated-patterns'
 import { namespacesOf } from '#policies/needs/need'
@@ -25,6 +24,7 @@ import type { Pattern } from '#policies/patterns/pattern'
 import { includesUnderAnyName } from '#policies/patterns/pattern-scope'
 import { intersectPorts, singlePort } from '#policies/patterns/port-sets'
 import { portsAtServer } from '#policies/patterns/server-ports'
+import type { Denial } from '#policies/store/decisions'
 import { admittingPoliciesOf } from './find-forbidden-access'
 
 /** An apply that withdraws a decision can bring the new rule before the new copy. */

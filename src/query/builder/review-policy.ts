@@ -1,5 +1,6 @@
 /** Reviews an edited policy on its own: lint, the recorded flows that it would deny, and the flows behind each rule. */
 
+import { distinctValues } from '#base/distinct-values'
 import type { Finding, ObjectRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { addToGroup } from '#base/group-by'
@@ -19,7 +20,6 @@ import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import { parseManifestText } from '#objects/manifests/parse-text'
 import { type BlockFinder, blockFinderOf, type IntendedBlock } from '#policies/assessment/find-block'
-import { distinctValues } from '#policies/items/facts'
 import { withOnlyPolicies } from '#policies/record/flow-engine'
 import { createFlowJudge } from '#policies/standing/judge-flows'
 import { verifyDeclared } from '#policies/standing/verify-declared'

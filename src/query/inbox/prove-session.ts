@@ -3,12 +3,12 @@
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { titleOfDecision } from '#policies/decisions/decisions'
-import { digestOf } from '#policies/decisions/ids'
 import type { Choices } from '#policies/plans/choose-items'
 import { joinPaths } from '#policies/plans/edit-workspace'
 import { usualId } from '#policies/review/questions/question'
 import type { ClusterReview } from '#policies/review/review-cluster'
+import { titleOfDecision } from '#policies/store/decisions'
+import { digestOf } from '#policies/store/item-id'
 import { choicesOf, type GivenDecision, proveBatch } from '#query/review/given-decisions'
 
 export type ClosingScope = {

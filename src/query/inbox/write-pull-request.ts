@@ -1,10 +1,10 @@
 /** The text for the pull request with a review's files. It is what `policy review --base -o md` prints for that change. */
 
-import type { NamespaceInput } from '#policies/assessment/workspace'
 import { compareSides, isEmpty } from '#policies/change/compare-sides'
 import { noChange, reviewDifference } from '#policies/change/review-change'
 import { sideOf } from '#policies/change/side'
 import type { ClusterReview } from '#policies/review/review-cluster'
+import type { NamespaceInput } from '#policies/store/workspace'
 import { layOutChange } from '#policies/words/lay-out-change'
 import { writeMarkdown } from '#policies/words/write-markdown'
 

@@ -15,8 +15,9 @@ import type { CutOffConnection } from '#network/policy/audit/cut-off'
 import type { AuditExample } from '#network/policy/audit/examples'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
 import { describeCutOffNeeds, judgeRecord } from '#policies/assessment/judge-record'
-import { type Decisions, noDecisions } from '#policies/decisions/decisions'
 import type { FlowQuery } from '#policies/record/flow-query'
+import type { Decisions } from '#policies/store/decisions'
+import { noDecisions } from '#policies/store/decisions'
 import { type CountedFlows, countFlows } from './count-flows'
 
 type WithTimes<Group> = Omit<Group, 'examples'> & {

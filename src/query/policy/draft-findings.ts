@@ -2,20 +2,12 @@
 
 import type { Finding } from '#base/finding'
 import { joinWithLimit, pluralize } from '#base/text'
+import { isPing } from '#policies/access/access'
 import type { Evidence } from '#policies/assessment/collect-evidence'
 import type { BlockFinder } from '#policies/assessment/find-block'
 import { generateFinding } from '#policies/findings/generate-findings'
 import type { GenerationResult } from '#policies/generate/generate-policies'
-import {
-  type ClusterNeeds,
-  hasWorked,
-  homeOf,
-  isCurrent,
-  isPing,
-  type Need,
-  needTitle,
-  ownersOf,
-} from '#policies/needs/need'
+import { type ClusterNeeds, hasWorked, homeOf, isCurrent, type Need, needTitle, ownersOf } from '#policies/needs/need'
 import { findIrregularity, isTooShort } from '#policies/needs/routine'
 import { createLedger } from '#policies/standing/ledger'
 import { wordIrregularity } from '#policies/words/fact-words'

@@ -1,6 +1,7 @@
 /** The `generate` query: least-privilege policies from recorded flows and declared dependencies, checked against both. */
 
 import { didYouMean } from '#base/closest-name'
+import { distinctValues } from '#base/distinct-values'
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { joinWithLimit, pluralize } from '#base/text'
@@ -33,7 +34,6 @@ import { generateFinding } from '#policies/findings/generate-findings'
 import type { WorkloadFilter } from '#policies/generate/choose-targets'
 import { type GeneratedPolicy, type GenerationResult, generatePolicies } from '#policies/generate/generate-policies'
 import type { PolicyVerification } from '#policies/generate/verify-policies'
-import { distinctValues } from '#policies/items/facts'
 import { buildNeeds } from '#policies/needs/build-needs'
 import { declaredTraffic } from '#policies/needs/declared-traffic'
 import { isCurrent } from '#policies/needs/need'

@@ -15,7 +15,6 @@ import { collectEvidence, type Evidence } from '#policies/assessment/collect-evi
 import { deniedSettingsOf } from '#policies/assessment/denied-settings'
 import { describeCutOffNeeds, type JudgedRecord, judgeRecord } from '#policies/assessment/judge-record'
 import { describeCutOff, isSilent } from '#policies/coverage/silent-workloads'
-import { type Decisions, noDecisions } from '#policies/decisions/decisions'
 import type { Need } from '#policies/needs/need'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { createFlowCollector } from '#policies/record/gather-flows'
@@ -23,6 +22,8 @@ import { ownerOfPod } from '#policies/record/pod-owners'
 import { buildPodInventory } from '#policies/record/select-pods'
 import { createFlowJudge } from '#policies/standing/judge-flows'
 import { isWorseVerdict } from '#policies/standing/judge-need'
+import type { Decisions } from '#policies/store/decisions'
+import { noDecisions } from '#policies/store/decisions'
 import { countFlows, keyOfFlow } from './count-flows'
 
 /** The cluster before or after the change. */

@@ -1,6 +1,6 @@
 /** A question in the JSON of `policy review`. */
 
-import { distinctValues } from '#policies/items/facts'
+import { distinctValues } from '#base/distinct-values'
 import type { ReviewChoice } from '#policies/review/describe-item'
 import { clientsOf, itemsOf, onlyItemOf, type Question } from '#policies/review/questions/question'
 import { decisionsOf, wordQuestion } from '#policies/words/question-words'

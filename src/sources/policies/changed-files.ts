@@ -1,10 +1,10 @@
 /** The files that the decisions of a review change, with their paths. */
 
 import { compareText } from '#base/text'
-import { storedTextAt } from '#policies/assessment/decision-store'
-import { isReviewFile } from '#policies/decisions/decisions'
 import { deletedFile } from '#policies/files/policy-manifest'
 import { changedFilesOf, type Edited } from '#policies/plans/edit-workspace'
+import { storedTextAt } from '#policies/store/decision-store'
+import { isReviewFile } from '#policies/store/decisions'
 import type { PolicyStore } from './open-policies'
 
 /** `before` is null for a new file, and `after` for a deleted one. */

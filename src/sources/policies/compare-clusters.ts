@@ -1,7 +1,7 @@
 /** Compares the clusters below a reviewed directory with each other, with their base, and with the cluster of the record. */
 
 import { accessFile } from '#policies/access/access-line'
-import { decisionsFile } from '#policies/decisions/decisions'
+import { decisionsFile } from '#policies/store/decisions'
 import { join, relative } from '#system/paths'
 import { digestOf } from '../render-cache'
 import { isWithin } from '../repository/boundary'

@@ -2,8 +2,8 @@
 
 import { existsSync, statSync } from 'node:fs'
 import { badArgument } from '#base/failure'
-import { isReviewFile } from '#policies/decisions/decisions'
 import { isKustomization, mayHavePolicy } from '#policies/files/policy-manifest'
+import { isReviewFile } from '#policies/store/decisions'
 import { resolve } from '#system/paths'
 import { listDirectory } from '../list-directory'
 import { readSmallFile } from '../repository/read-kustomizations'

@@ -4,9 +4,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { badArgument, undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
-import type { StoredFile, StoreEntry } from '#policies/assessment/decision-store'
-import { parseDecisionsOf } from '#policies/assessment/decision-store'
-import { chooseDecisionsFile } from '#policies/assessment/locate-decisions'
+import type { StoredFile, StoreEntry } from '#policies/store/decision-store'
+import { parseDecisionsOf } from '#policies/store/decision-store'
 import {
   accessPathOf,
   decisionsFile,
@@ -14,8 +13,9 @@ import {
   isDecisionsFile,
   isMisnamedDecisionsFile,
   isReviewFile,
-} from '#policies/decisions/decisions'
-import { addDecisionLines, parseDecisions } from '#policies/decisions/decisions-text'
+} from '#policies/store/decisions'
+import { addDecisionLines, parseDecisions } from '#policies/store/decisions-text'
+import { chooseDecisionsFile } from '#policies/store/locate-decisions'
 import { dirname, join, relative, resolve } from '#system/paths'
 import { listDirectory } from '../list-directory'
 import { isDirectory } from '../optional-files'

@@ -1,7 +1,7 @@
 /** Finds the decisions files outside a directory that apply to it, for the commands other than the review. */
 
-import { inheritedFilesOf, ownFilesOf } from '#policies/assessment/decision-store'
-import { storeOf } from '#policies/assessment/workspace'
+import { inheritedFilesOf, ownFilesOf } from '#policies/store/decision-store'
+import { storeOf } from '#policies/store/workspace'
 import { relative } from '#system/paths'
 import { listDirectory } from '../list-directory'
 import { isRenderRoot } from '../render-directory'

@@ -2,9 +2,9 @@
 
 import { badArgument } from '#base/failure'
 import { recordOf } from '#base/json'
-import { ownFilesOf } from '#policies/assessment/decision-store'
-import { storeOf } from '#policies/assessment/workspace'
 import type { OtherFiles } from '#policies/review/like/other-cluster'
+import { ownFilesOf } from '#policies/store/decision-store'
+import { storeOf } from '#policies/store/workspace'
 import { isAbsolute, relative, resolve } from '#system/paths'
 import { isDirectory } from '../optional-files'
 import type { ReadOptions } from '../read-text'

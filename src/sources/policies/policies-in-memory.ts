@@ -1,9 +1,9 @@
 /** A plain directory of policy files that is only in memory. A review edits it as it would edit that directory on disk. */
 
 import { getOrAdd } from '#base/get-or-add'
-import { inputsInMemory } from '#policies/assessment/locate-decisions'
-import { isReviewFile } from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/parse-policies'
+import { isReviewFile } from '#policies/store/decisions'
+import { inputsInMemory } from '#policies/store/locate-decisions'
 import { posix } from '#system/paths'
 import type { OpenedNamespace, PolicyStore } from './open-policies'
 

@@ -1,7 +1,7 @@
 /** Resolves the entry directory of a cluster as the review does, for a caller that has no objects of that cluster. */
 
-import { joinStores, ownFilesOf, parseAccessOf } from '#policies/assessment/decision-store'
 import { namespaceOf } from '#policies/files/policy-manifest'
+import { joinStores, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import type { ReadOptions } from '../read-text'
 import type { GroupedRepository } from './group-pieces'
 import { type OpenedNamespace, openPolicies } from './open-policies'

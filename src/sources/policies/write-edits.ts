@@ -1,8 +1,8 @@
 /** Writes the files of a review so that neither a kill nor a second review leaves a call allowed that nobody has allowed. */
 
-import { isDecisionsFile } from '#policies/decisions/decisions'
-import { withWaitLinesOf } from '#policies/decisions/decisions-text'
 import type { PolicyFiles } from '#policies/files/parse-policies'
+import { isDecisionsFile } from '#policies/store/decisions'
+import { withWaitLinesOf } from '#policies/store/decisions-text'
 import { rejectChangedFiles, rejectOtherWriters, writeFiles } from '#sources/policy-directory'
 import { dirname, relative } from '#system/paths'
 

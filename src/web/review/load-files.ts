@@ -1,5 +1,5 @@
 /** Reads the policy files that a user picks for the review on a broker. */
-import { isMisnamedDecisionsFile, isReviewFile } from '#policies/decisions/decisions'
+import { isMisnamedDecisionsFile, isReviewFile } from '#policies/store/decisions'
 import { ApiError } from '../api/client'
 
 export type LoadedFiles = {

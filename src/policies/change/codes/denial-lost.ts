@@ -2,10 +2,10 @@
 
 import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
-import { titleOfDecision } from '#policies/decisions/decisions'
-import { hasDecisionLine } from '#policies/decisions/decisions-text'
-import { itemId } from '#policies/decisions/ids'
 import type { ListedItem } from '#policies/items/item'
+import { titleOfDecision } from '#policies/store/decisions'
+import { hasDecisionLine } from '#policies/store/decisions-text'
+import { itemId } from '#policies/store/item-id'
 import type { Change } from '../assess-change'
 
 export type DenialLost = { readonly kind: 'denial-lost'; readonly denials: readonly string[] }

@@ -8,9 +8,9 @@ import { statesOfMesh } from '#network/istio/enrollment'
 import { nameOfWaypoint, waypointsOf } from '#network/istio/waypoints'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { isFromManifest } from '#objects/model/pod'
+import { versionsOf } from '#policies/files/deployed-objects'
 import { refOfManifest } from '#policies/files/policy-manifest'
 import type { ListedItem } from '#policies/items/item'
-import { versionsOf } from '#policies/needs/deployed-objects'
 import {
   contentOfMeshManifest,
   isMeshManifest,

@@ -1,13 +1,13 @@
 /** `source-unread`: a change edits a chart or a template that was not read, or leaves files that cannot be evaluated. */
 
 import { groupBy } from '#base/group-by'
+import { directions } from '#policies/access/access'
 import type { NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import type { UnreadSource } from '#policies/files/rendering'
 import { newReleaseItem, type ReleaseUnread } from '#policies/items/codes/release-unread'
 import type { Item } from '#policies/items/item'
 import { subjectOf } from '#policies/needs/need'
-import { directions } from '#policies/standing/judge-need'
 import type { Change } from '../assess-change'
 import { closedDirections, isolatedDirections } from '../isolation'
 import { isOnTrial } from '../new-workloads'

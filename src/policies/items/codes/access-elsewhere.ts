@@ -1,8 +1,8 @@
 /** `access-elsewhere`: another cluster allows a connection or has a group, and this cluster has no sign of it. It never blocks READY. */
 
-import { itemId } from '#policies/decisions/ids'
 import { type Pattern, printPattern } from '#policies/patterns/pattern'
 import { type LabeledPods, printGroup } from '#policies/record/pod-groups'
+import { itemId } from '#policies/store/item-id'
 import { choice } from '../choices'
 import type { ListedItem } from '../item'
 import { risksOfPattern } from '../pattern-offer'

@@ -3,6 +3,7 @@
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
+import { directions } from '#policies/access/access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import {
   allowsBaseline,
@@ -12,7 +13,6 @@ import {
   oppositeOf,
 } from '#policies/assessment/baselines'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { titleOfDecision } from '#policies/decisions/decisions'
 import { endOfOwner, portsOfNeed } from '#policies/decisions/pattern-of-need'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { countUse } from '#policies/needs/count-use'
@@ -31,7 +31,7 @@ import {
 import { printPattern } from '#policies/patterns/pattern'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { selectionOf } from '#policies/record/select-pods'
-import { directions } from '#policies/standing/judge-need'
+import { titleOfDecision } from '#policies/store/decisions'
 import { choice } from '../choices'
 import type { Fact } from '../facts'
 import type { ListedItem } from '../item'

@@ -1,7 +1,7 @@
 /** `claim-refuted`: the final check finds that the policies treat a recorded connection otherwise than the review expects. */
 
-import { itemId } from '#policies/decisions/ids'
 import type { Need } from '#policies/needs/need'
+import { itemId } from '#policies/store/item-id'
 import { acceptance } from '../choices'
 import { evidenceFacts } from '../facts'
 import type { ListedItem } from '../item'

@@ -1,14 +1,15 @@
 /** `connection-denied`: the policies deny recorded or declared connections, and the user has not decided them. */
 
+import { distinctValues } from '#base/distinct-values'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import { canAllowName, canAllowPortRanges } from '#diagnosis/context/platform/plugin-view'
 import { classifyAddress } from '#flows/address'
+import { isPing } from '#policies/access/access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { denialsAround, isInDeletedSet } from '#policies/decisions/decided-needs'
-import { titleOfDecision } from '#policies/decisions/decisions'
-import { formerProxyNeeds, idOfInternetOffer, itemId } from '#policies/decisions/ids'
+import { formerProxyNeeds, idOfInternetOffer } from '#policies/decisions/ids'
 import { isInDeniedNamespace } from '#policies/decisions/stored-ends'
 import { theInternet } from '#policies/needs/address-ranges'
 import { mostlyFails } from '#policies/needs/count-use'
@@ -18,7 +19,6 @@ import {
   hasOnlyFailed,
   isDeclared,
   isGuessed,
-  isPing,
   isRecorded,
   type Need,
   namespacesOf,
@@ -30,11 +30,13 @@ import {
 import { countQuietDays, type Irregularity } from '#policies/needs/routine'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { type Blocked, blockedOf } from '#policies/standing/blocked'
+import { titleOfDecision } from '#policies/store/decisions'
+import { itemId } from '#policies/store/item-id'
 import type { ReviewSection } from '#wire/review-sections'
 import { type Choice, choice, type Risk } from '../choices'
 import { blockedFact, cautionsOf, obstacleFacts, otherEndFacts, sharedSettingFacts } from '../denial-facts'
 import { denyChoices } from '../deny-choices'
-import { type Caution, declaredFacts, distinctValues, evidenceFacts, type Fact } from '../facts'
+import { type Caution, declaredFacts, evidenceFacts, type Fact } from '../facts'
 import { alone, type Grouped, groupNeeds } from '../group-needs'
 import { irregularityOf, isUnexplained } from '../irregularity'
 import { type Item, withOnlyId } from '../item'

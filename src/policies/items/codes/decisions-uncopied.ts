@@ -1,7 +1,7 @@
 /** `decisions-uncopied`: a default deny lacks the present decisions, so the cluster cannot tell an intended block from an outage. */
 
 import { joinWithLimit } from '#base/text'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { choice } from '../choices'
 import type { ListedItem } from '../item'
 

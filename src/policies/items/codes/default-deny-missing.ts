@@ -1,7 +1,7 @@
 /** `default-deny-missing`: no policy isolates every pod of a namespace that the user wants to close. */
 
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { choice } from '../choices'
 import type { Item } from '../item'
 

@@ -1,5 +1,6 @@
 /** `family-possible`: the policies deny the connections that the members of a group have with one peer. */
 
+import { distinctValues } from '#base/distinct-values'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { theInternet } from '#policies/needs/address-ranges'
@@ -9,7 +10,7 @@ import { type GroupEnds, isRecorded, type Need, sides } from '#policies/needs/ne
 import { type GroupSign, isStated, namesOfMembers, printGroup } from '#policies/record/pod-groups'
 import { labelsText } from '#policies/record/required-labels'
 import type { Choice, Effect, Risk } from '../choices'
-import { distinctValues, type Fact } from '../facts'
+import type { Fact } from '../facts'
 import { isUnexplained } from '../irregularity'
 import { type AnySituation, type ListedItem, verbsOf } from '../item'
 import { type JoinedItems, joinedDenial, joinedFacts, joinedFields, joinItems, listEnds } from '../join-items'

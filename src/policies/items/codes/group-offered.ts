@@ -1,8 +1,8 @@
 /** `group-offered`: some pods are one application, and the rules would cut off its next member. */
 
+import { distinctValues } from '#base/distinct-values'
 import { memoize } from '#base/memoize'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { idOfGroup, itemId } from '#policies/decisions/ids'
 import { isWantedForGroup } from '#policies/items/group-access'
 import { isClusterDns } from '#policies/needs/dns-needs'
 import { portsOfCall } from '#policies/needs/group-calls'
@@ -17,8 +17,8 @@ import {
   printGroup,
 } from '#policies/record/pod-groups'
 import { anyNamespace } from '#policies/record/required-labels'
+import { idOfGroup, itemId } from '#policies/store/item-id'
 import { type Choice, choice, type Risk } from '../choices'
-import { distinctValues } from '../facts'
 import { chosenWidening, cutsNextMember, namedNeedsOf, needsOfGroup, openedPairs, viewOfNeed } from '../group-access'
 import { type Admitted, type Item, type ListedItem, withOnlyId } from '../item'
 import { admittedFor } from '../offer'

@@ -1,7 +1,7 @@
 /** `guarantee-unknown`: Portolan found no violation of a guarantee, and cannot rule one out. No decision accepts it. */
 
 import type { GuaranteeVerdict } from '#policies/assessment/judge-guarantees'
-import type { StatedPattern } from '#policies/decisions/stated-patterns'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { Item } from '../item'
 import { describeExample, type ExampleConnection } from './guarantee-violated'
 

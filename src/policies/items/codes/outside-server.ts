@@ -1,11 +1,11 @@
 /** `outside-server`: several workloads regularly call one outside server, and would each get the same range for it. */
 
+import { distinctValues } from '#base/distinct-values'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { itemId } from '#policies/decisions/ids'
 import { portTitle } from '#policies/needs/need'
-import { distinctValues } from '../facts'
+import { itemId } from '#policies/store/item-id'
 import { irregularityOf } from '../irregularity'
 import type { ListedItem } from '../item'
 import { type AnySituation, type Item, verbsOf, withOnlyId } from '../item'

@@ -3,10 +3,10 @@
 import { closestNames } from '#base/closest-name'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isMissing, matchesNoPod } from '#policies/assessment/judge-guarantees'
-import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { type PodsEnd, podEndsOf, printEnd } from '#policies/patterns/pattern'
 import { problemOfGuarantee, problemOfServer } from '#policies/reach/check-names'
 import { populationOf, presentOwnersOf } from '#policies/reach/population'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { choice } from '../choices'
 import type { Item } from '../item'
 

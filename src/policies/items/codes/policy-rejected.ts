@@ -4,8 +4,8 @@ import { type Finding, printOrigin } from '#base/finding'
 import type { Context } from '#diagnosis/context/context'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { rejectedPoliciesOf } from '#policies/assessment/rejected-policies'
-import { rootOf } from '#policies/assessment/workspace'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
+import { rootOf } from '#policies/store/workspace'
 import type { ListedItem } from '../item'
 
 export type PolicyRejected = {

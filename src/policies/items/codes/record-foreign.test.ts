@@ -3,7 +3,7 @@ import { createContext } from '#diagnosis/context/context'
 import type { RecordOrigin } from '#flows/record-origin'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import { parseManifestText } from '#objects/manifests/parse-text'
-import { decisionsOfWorkspace } from '#policies/assessment/workspace'
+import { decisionsOfWorkspace } from '#policies/store/workspace'
 import { foreignRecordItems } from './record-foreign'
 
 const objects = `

@@ -2,7 +2,7 @@
 
 import { foreignPodsOf, type RecordOrigin } from '#flows/record-origin'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { acceptance } from '../choices'
 import type { ListedItem } from '../item'
 

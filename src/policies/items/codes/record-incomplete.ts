@@ -1,11 +1,11 @@
 /** `record-incomplete`: what the record lacks, as at most one item for each kind of lack. An acceptance is stored for each workload. */
 
+import { distinctValues } from '#base/distinct-values'
 import { joinWithLimit } from '#base/text'
 import { hubbleAdviceOf } from '#diagnosis/context/platform/recording-advice'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { acceptance } from '../choices'
-import { distinctValues } from '../facts'
 import type { ListedItem } from '../item'
 import { idOfLack, type Lack, type LackDetail, type LackKind, lackKinds, lacksOf } from '../record-lacks'
 

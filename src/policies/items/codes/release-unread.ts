@@ -1,7 +1,7 @@
 /** `release-unread`: a release of a remote chart, which the cluster lacks, will start in a closed namespace. */
 
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { acceptance } from '../choices'
 import type { Item } from '../item'
 

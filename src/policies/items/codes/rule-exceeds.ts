@@ -10,10 +10,10 @@ import { joinAccess } from '#policies/access/join-access'
 import { dnsAccessOf } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { accessOfOwnPolicies, beyondStored } from '#policies/assessment/written-rules'
-import { itemId } from '#policies/decisions/ids'
 import { acceptance, removal } from '#policies/items/choices'
 import type { Item } from '#policies/items/item'
 import { accessOfParts, partsOfAccess } from '#policies/items/part-access'
+import { itemId } from '#policies/store/item-id'
 
 /** `access` is what the rule admits and no decision has. */
 export type RuleExceeds = { readonly kind: 'rule-exceeds'; readonly access: readonly string[] }

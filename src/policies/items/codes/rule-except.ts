@@ -4,7 +4,7 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { findSharedExcepts } from '#network/policy/evaluate/aws-except'
 import { type Assessed, isEditable } from '#policies/assessment/namespace-view'
-import { itemId } from '#policies/decisions/ids'
+import { itemId } from '#policies/store/item-id'
 import { choice } from '../choices'
 import type { Item } from '../item'
 

@@ -1,5 +1,6 @@
 /** `server-moved`: a name or the API server has new addresses, and the rules of its clients have only the former ones. */
 
+import { distinctValues } from '#base/distinct-values'
 import { printIp } from '#base/ip'
 import { addressBitsOf } from '#base/prefix'
 import { classifyAddress } from '#flows/address'
@@ -11,7 +12,6 @@ import { peerAddressesOf } from '#policies/needs/lasting-range'
 import { addressesOf, type Need, portTitle, type Widening } from '#policies/needs/need'
 import { printPattern } from '#policies/patterns/pattern'
 import type { Choice, Risk } from '../choices'
-import { distinctValues } from '../facts'
 import { type AnySituation, type Item, type ListedItem, verbsOf } from '../item'
 import { type JoinedItems, joinedDenial, joinedFacts, joinedFields, joinItems, listEnds } from '../join-items'
 import { keyOfOutsideEnd, lastingOffer, lastingRuleOf } from '../lasting-offer'

@@ -1,17 +1,14 @@
 /** `workload-replaced`: a new workload may be an old one under another name, or in another namespace. Only the user knows. */
 
+import { distinctValues } from '#base/distinct-values'
 import { groupBy } from '#base/group-by'
 import { keyOf, labelsMatchSelector } from '#objects/model/meta'
 import { printAccessSet } from '#policies/access/access-text'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { titleOfDecision } from '#policies/decisions/decisions'
-import { itemKinds } from '#policies/decisions/ids'
-import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { waitOf } from '#policies/decisions/waits'
 import { choice } from '#policies/items/choices'
-import { distinctValues } from '#policies/items/facts'
 import { chosenWidening, viewOfNeed } from '#policies/items/group-access'
 import { alone } from '#policies/items/group-needs'
 import { inheritedLinesOf } from '#policies/items/inherited-lines'
@@ -32,6 +29,9 @@ import { sideEffectsOf } from '#policies/items/side-effects'
 import { isGone } from '#policies/needs/lifetime'
 import { calledServicesOf, isPrediction, needTitle } from '#policies/needs/need'
 import { printOwner } from '#policies/record/pod-owners'
+import { titleOfDecision } from '#policies/store/decisions'
+import { itemKinds } from '#policies/store/item-id'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { deniedItem } from './connection-denied'
 
 /** The lists have what the former workload passes on. */

@@ -1,5 +1,6 @@
 /** `workload-unseen`: the record does not show what a workload calls, so only its declared connections are known. */
 
+import { distinctValues } from '#base/distinct-values'
 import { shellCommand } from '#base/shell-command'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Workload } from '#objects/model/workload'
@@ -9,7 +10,7 @@ import { type Need, needTitle } from '#policies/needs/need'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import type { Judging } from '#policies/standing/judging'
 import { choice, type Effect } from '../choices'
-import { distinctValues, type Fact } from '../facts'
+import type { Fact } from '../facts'
 import type { Item } from '../item'
 import { trialOf, unseenIdOf } from '../listing'
 import { predecessorOffers } from '../predecessor-offers'

@@ -3,7 +3,7 @@
 import { groupBy } from '#base/group-by'
 import type { Evidence } from '#policies/assessment/collect-evidence'
 import { viewOf } from '#policies/assessment/namespace-view'
-import type { Deployed } from '#policies/needs/deployed-objects'
+import type { Deployed } from '#policies/files/deployed-objects'
 import type { Choices } from '#policies/plans/choose-items'
 import type { Outcome } from '../close-namespaces'
 import { describeItem } from '../describe-item'

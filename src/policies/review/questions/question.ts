@@ -1,9 +1,9 @@
 /** A question is what a person answers: a table of items, each row with a proposed choice. */
 
 import type { Period } from '#flows/directory'
-import { digestOf } from '#policies/decisions/ids'
 import type { OtherClusterFact, RecordedTraffic } from '#policies/items/facts'
 import type { Situation } from '#policies/items/list-items'
+import { digestOf } from '#policies/store/item-id'
 import type { ReviewSection } from '#wire/review-sections'
 import type { ReviewChoice, ReviewItem } from '../describe-item'
 

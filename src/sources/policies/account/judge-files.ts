@@ -2,7 +2,7 @@
 
 import { memoize } from '#base/memoize'
 import type { AccountVerdict } from '#policies/change/account'
-import { isReviewFile } from '#policies/decisions/decisions'
+import { isReviewFile } from '#policies/store/decisions'
 import { basename, dirname, join, relative } from '#system/paths'
 import { isWithin } from '../../repository/boundary'
 import { isSideline } from '../../repository/find-units'

@@ -4,7 +4,7 @@ import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Access, AccessPort } from '#policies/access/access'
-import { accessIn, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
+import { accessIn, directions, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
 import type { AccessLine, LineFacts, StoredAccess } from '#policies/access/access-line'
 import { isNote, namespacesOfLine } from '#policies/access/access-line'
 import { printAccess } from '#policies/access/access-text'
@@ -20,8 +20,6 @@ export type Permit = Access & {
 
 /** `notes` are the lines from which no rule is compiled: the denials, and the connections that other policies admit. */
 export type NamespaceLines = { readonly permits: readonly Permit[]; readonly notes: readonly AccessLine[] }
-
-const bothDirections = ['ingress', 'egress'] as const
 
 /** Returns the part of some lines of format 2 that concerns one namespace. */
 export function linesInNamespace(lines: readonly AccessLine[], namespace: string): NamespaceLines {
@@ -45,7 +43,7 @@ const linesByNamespace = memoize((lines: readonly AccessLine[]): ReadonlyMap<str
 export function permitsOfLine(line: AccessLine): readonly Permit[] {
   if (isNote(line)) return []
   const { clients, servers, ports, direction: only, ...facts } = line
-  return bothDirections
+  return directions
     .filter((direction) => (only ?? direction) === direction)
     .flatMap((direction) =>
       accessIn(line).flatMap(({ client, server }) =>
@@ -99,7 +97,7 @@ export function linesOutside({ namespaces, lines }: StoredAccess, names: Readonl
     const own = namespacesOfLine(line)
     if (!own.some((name) => names.has(name))) return [line]
     if (isNote(line)) return []
-    return bothDirections.flatMap((direction) => {
+    return directions.flatMap((direction) => {
       const side = direction === 'egress' ? 'clients' : 'servers'
       // Only a line of format 1 has the pods of every namespace as its subject.
       const subjects = line[side].filter((end) => {

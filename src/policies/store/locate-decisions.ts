@@ -3,19 +3,14 @@
 import { undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
-import {
-  accessPathOf,
-  decisionsFile,
-  decisionsPathOf,
-  isMisnamedDecisionsFile,
-  isReviewFile,
-} from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { directoryOf } from '#policies/files/plain-home'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import type { StoredFile, StoredInput } from './decision-store'
 import { parseDecisionsOf, storedInputOf } from './decision-store'
-import { type NamespaceInput, parseInput, rootOf } from './workspace'
+import { accessPathOf, decisionsFile, decisionsPathOf, isMisnamedDecisionsFile, isReviewFile } from './decisions'
+import type { NamespaceInput } from './workspace'
+import { parseInput, rootOf } from './workspace'
 
 type InputOf = (namespace: string, reading: Pick<NamespaceInput, 'rendering' | 'hasOthers'>) => NamespaceInput
 

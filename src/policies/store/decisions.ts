@@ -7,7 +7,8 @@ import type { Period } from '#flows/directory'
 import type { Instant } from '#flows/instant'
 import { accessFile, type StoredAccess } from '#policies/access/access-line'
 import { type LabeledPods, printGroup } from '#policies/record/pod-groups'
-import { joinPatterns, type StatedPattern } from './stated-patterns'
+import type { StatedPattern } from './pattern-decisions'
+import { joinPatterns } from './pattern-decisions'
 
 export const decisionsFile = 'portolan-decisions.txt'
 

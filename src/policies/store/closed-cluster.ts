@@ -1,7 +1,7 @@
 /** The decision that every namespace must be closed. */
 
 import type { Decision } from './decisions'
-import { itemId } from './ids'
+import { itemId } from './item-id'
 
 /** Remembers `--start all`. It is an acceptance, so that an older release can still read the file. */
 export const closedCluster: Decision = {

@@ -2,9 +2,9 @@
 
 import { invariant } from '#base/invariant'
 import { memoize } from '#base/memoize'
-import { parseAccessFile } from '#policies/decisions/access-file'
-import { accessPathOf, decisionsPathOf, isDecisionsFile } from '#policies/decisions/decisions'
-import { parseDecisions } from '#policies/decisions/decisions-text'
+import { parseAccessFile } from './access-file'
+import { accessPathOf, decisionsPathOf, isDecisionsFile } from './decisions'
+import { parseDecisions } from './decisions-text'
 
 /** `text` is undefined if the file does not exist yet. `access` is the text of the stored access beside it. */
 export type StoredFile = {

@@ -3,8 +3,9 @@
 import { parseIp } from '#base/ip'
 import { parsePort } from '#base/port-range'
 import { badRequest } from '#diagnosis/context/query-error'
-import { type DecidedConnection, type Decision, titleOfDecision } from './decisions'
-import { dnsProxyId } from './ids'
+import type { DecidedConnection, Decision } from './decisions'
+import { titleOfDecision } from './decisions'
+import { dnsProxyId } from './item-id'
 
 /**
  * Returns the connection, or else the text, whose arrows must be plain. It throws for a denial that it cannot read,

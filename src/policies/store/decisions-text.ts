@@ -16,18 +16,13 @@ import { looksLikePattern, parseLabeledPods, parsePattern } from '#policies/patt
 import { printPattern } from '#policies/patterns/pattern'
 import { hasArrow, withoutQuotes, withPlainArrows } from '#policies/patterns/typed-text'
 import { type LabeledPods, printGroup } from '#policies/record/pod-groups'
-import {
-  type Decision,
-  decisionsFile,
-  type StatedGroup,
-  type StoredDecision,
-  titleOfDecision,
-  type Wait,
-} from './decisions'
-import { idOfGroup } from './ids'
+import type { Decision, StatedGroup, StoredDecision, Wait } from './decisions'
+import { decisionsFile, titleOfDecision } from './decisions'
+import { idOfGroup } from './item-id'
 import { maxLineLength, printQuotedField, readFields } from './line-fields'
 import { isOlderDecline, parseSubject } from './parse-subject'
-import { type PatternDecision, type StatedPattern, statePattern } from './stated-patterns'
+import type { PatternDecision, StatedPattern } from './pattern-decisions'
+import { statePattern } from './pattern-decisions'
 
 export type DecisionsFile = {
   readonly decisions: readonly StoredDecision[]

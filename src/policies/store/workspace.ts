@@ -9,17 +9,13 @@ import type { Cluster } from '#objects/model/cluster'
 import type { Access } from '#policies/access/access'
 import { type AccessLine, namespacesOfLine } from '#policies/access/access-line'
 import { type EditablePolicy, editablePoliciesIn } from '#policies/access/access-of'
-import { closedCluster } from '#policies/decisions/closed-cluster'
-import { accessPathOf, type Decisions, decisionsFile, indexDecisions, type Wait } from '#policies/decisions/decisions'
-import type { DecisionsFile } from '#policies/decisions/decisions-text'
-import type { NamespaceLines } from '#policies/decisions/permits'
-import { joinLines, linesOutside } from '#policies/decisions/permits'
-import { answering, unansweredWaits } from '#policies/decisions/waits'
 import { findMarkedAccess, linesOfMarks, type MarkedAccess } from '#policies/files/older-rules'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
 import { withoutTrials } from '#policies/trial/list-trials'
+import { answering, unansweredWaits } from './answers'
+import { closedCluster } from './closed-cluster'
 import type { DecisionStore, StoredFile, StoredInput } from './decision-store'
 import {
   homeFileOf,
@@ -31,6 +27,11 @@ import {
   storedInputOf,
   withFiles,
 } from './decision-store'
+import type { Decisions, Wait } from './decisions'
+import { accessPathOf, decisionsFile, indexDecisions } from './decisions'
+import type { DecisionsFile } from './decisions-text'
+import type { NamespaceLines } from './permits'
+import { joinLines, linesOutside } from './permits'
 
 export type NamespaceInput = StoredInput & {
   /** Namespaces in one plain directory share this map. */

@@ -1,6 +1,7 @@
 /** Adds the date to the new `accept` lines of a decisions file. */
 
-import { type Decision, type Decisions, decisionsFile } from './decisions'
+import type { Decision, Decisions } from './decisions'
+import { decisionsFile } from './decisions'
 import { parseDecisions, printDecision, rowsOf } from './decisions-text'
 
 /** A line that repeats one of `earlier` keeps what that has. If the file has it with a date too, the repetition is dropped. */
