@@ -92,10 +92,10 @@ test('ARCHITECTURE.md lists every directory of src/policies, and they import in 
 test('the final check is small, and imports only the engines, the flows, the grammar and the types of decisions', () => {
   const own = files.filter(({ path }) => path.startsWith('src/policies/final/'))
   const permitted =
-    /^src\/(?:base\/|objects\/model\/|flows\/|network\/|policies\/(?:final\/|access\/(?:access|access-(?:line|of|text)|beyond|index-access|overlap|subtract-pods)\.ts|patterns\/pattern\.ts|decisions\/decisions\.ts))/
+    /^src\/(?:base\/|objects\/model\/|flows\/|network\/|policies\/(?:final\/|access\/(?:access|access-(?:line|of|text)|beyond|index-access|overlap|subtract-pods)\.ts|patterns\/pattern\.ts|store\/decisions\.ts))/
   const wrong = own.flatMap(importsOf).filter(({ to }) => !permitted.test(to))
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
-  expect(own.filter(({ text }) => /^import (?!type )[^']*'#policies\/decisions/m.test(text))).toEqual([])
+  expect(own.filter(({ text }) => /^import (?!type )[^']*'#policies\/store/m.test(text))).toEqual([])
   const lines = own.flatMap(({ text }) => text.split('\n'))
   expect(lines.length).toBeGreaterThan(0)
   expect(lines.length).toBeLessThanOrEqual(600)
@@ -104,7 +104,16 @@ test('the final check is small, and imports only the engines, the flows, the gra
 test('the compiler knows no needs, items or files', () => {
   const own = imports.filter(({ from }) => from.path.startsWith('src/policies/compile/'))
   const wrong = own.filter(({ to }) =>
-    /^src\/policies\/(?!compile\/|access\/|decisions\/|rules\/|patterns\/port-sets)/.test(to),
+    /^src\/policies\/(?!compile\/|access\/|store\/|rules\/|patterns\/port-sets)/.test(to),
+  )
+  expect(own.length).toBeGreaterThan(0)
+  expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
+})
+
+test('the store, the compiler and reconcile import nothing that knows flows or pods', () => {
+  const own = imports.filter(({ from }) => /^src\/policies\/(?:store|compile|reconcile)\//.test(from.path))
+  const wrong = own.filter(({ to }) =>
+    /^src\/policies\/(?!(?:findings|record|patterns|access|rules|trial|files|store|compile|reconcile)\/)/.test(to),
   )
   expect(own.length).toBeGreaterThan(0)
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])

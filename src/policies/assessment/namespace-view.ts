@@ -9,13 +9,14 @@ import { type AuditEndpoint, resolvedPod } from '#network/policy/audit/flow-endp
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
-import { isEditableKind } from '#objects/model/policy-kinds'
+import { directions } from '#policies/access/access'
 import { policiesByName } from '#policies/files/deployed-state'
-import type { PolicyFiles } from '#policies/files/parse-policies'
-import type { ParsedFiles } from '#policies/files/policy-files'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { type PolicyRelease, releaseOfApplied } from '#policies/files/policy-release'
 import { type Need, subjectOf } from '#policies/needs/need'
+import type { FileView } from '#policies/reconcile/own-policies'
+import { isEditablePolicy } from '#policies/reconcile/own-policies'
+import type { PolicyFolder } from '#policies/reconcile/target'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { blockedOf } from '#policies/standing/blocked'
 import { failsOnReconnect } from '#policies/standing/fails-on-reconnect'
@@ -26,15 +27,7 @@ import { parseInput, rootOf } from '#policies/store/workspace'
 import type { ClusterAssessment } from './assess-cluster'
 import type { NamespaceRecord } from './collect-evidence'
 
-/** The policy files of one namespace. */
-export type NamespaceFiles = {
-  readonly namespace: string
-  readonly input: NamespaceInput
-  /** The directory as the user named it, with a final slash. */
-  readonly root: string
-  readonly files: PolicyFiles
-  readonly parsed: ParsedFiles
-}
+export type NamespaceFiles = PolicyFolder & { readonly input: NamespaceInput }
 
 /** The policies that apply in one namespace, and their evaluation. */
 export type NamespacePolicies = Judging &
@@ -123,11 +116,8 @@ export function viewOfPolicy(assessed: Assessed, { source: { object } }: Compile
   return assessed.workspace.has(namespace) ? viewOf(assessed.assessment, namespace) : assessed
 }
 
-export function isEditable(
-  { parsed, namespace }: Pick<Assessed, 'namespace' | 'parsed'>,
-  { source: { object } }: CompiledPolicy,
-): boolean {
-  return isEditableKind(object.kind) && object.namespace === namespace && parsed.manifests.has(printRef(object))
+export function isEditable(view: FileView, { source }: CompiledPolicy): boolean {
+  return isEditablePolicy(view, source.object)
 }
 
 /** Returns the Helm release that owns a policy. A policy that the files have as plain text belongs to them. */
@@ -140,8 +130,6 @@ export function releaseOfPolicy(
   const applied = policiesByName(context.cluster).get(name)
   return applied && releaseOfApplied(applied.meta)
 }
-
-export const defaultDenyName = 'zz-default-deny'
 
 /** Whether the files close a direction for every pod, or a cluster-wide policy that stays does. */
 export function hasDefaultDeny(

@@ -1,21 +1,12 @@
 /** The output of the compiler: one peer of a rule on one port, with the policy that it belongs in. */
 
 import { groupBy } from '#base/group-by'
-import type { Family } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Access, AccessPort } from '#policies/access/access'
 import { printAccess } from '#policies/access/access-text'
-import type { RangeOptions } from '#policies/rules/fit-ranges'
 import type { Permit } from '#policies/store/permits'
-
-/** What the rules depend on besides the stored lines. */
-export type CompilePlatform = RangeOptions & {
-  /** Set under Cilium, whose rules for the internet must have only the IP families of the cluster. */
-  readonly families?: readonly Family[] | undefined
-  /** Set if the plugin evaluates egress before DNAT. A rule then reaches a Service only by that Service's own labels. */
-  readonly seesClusterIps?: boolean | undefined
-}
+import type { CompilePlatform } from '#policies/store/platform'
 
 /** The policy of a workload, of the pods with some labels, or of every pod. `host` is a handwritten policy. */
 export type RuleHome =

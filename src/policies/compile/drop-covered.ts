@@ -7,7 +7,7 @@ import { accessSides } from '#policies/access/access-line'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
 import { indexAccess } from '#policies/access/index-access'
 import { portsWithout } from '#policies/access/subtract-access'
-import type { CompilePlatform } from './compiled-rule'
+import type { CompilePlatform } from '#policies/store/platform'
 import { keyOfPlaced, reachesSameServices } from './compiled-rule'
 import type { RuleForm } from './permit-forms'
 

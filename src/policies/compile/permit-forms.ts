@@ -10,7 +10,8 @@ import { containsEnd } from '#policies/access/beyond'
 import { excepting } from '#policies/rules/fit-ranges'
 import type { Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
-import type { CompiledRule, CompilePlatform, RuleHome } from './compiled-rule'
+import type { CompilePlatform } from '#policies/store/platform'
+import type { CompiledRule, RuleHome } from './compiled-rule'
 
 export type RuleForm = CompiledRule & {
   readonly permits: readonly [Permit]

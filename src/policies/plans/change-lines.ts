@@ -14,10 +14,11 @@ import { within } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isHeld } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
 import { isStillDecided } from '#policies/assessment/written-rules'
 import { presentTimeOf } from '#policies/decisions/waits'
 import type { ClosedPart } from '#policies/items/item'
-import { accessOfParts } from '#policies/items/part-access'
+import { accessOfParts, pathOfPart } from '#policies/items/part-access'
 import type { Edits } from '#policies/reconcile/edit-policy'
 import { reconcile } from '#policies/reconcile/reconcile'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
@@ -58,7 +59,11 @@ export function changeLines(
     const { lines = current, allowed = [], noted = [], restored = [], reprinted = [], closes = [], parts = [] } = wanted
     const after = withAllowed(view, lines, { permits: allowed, notes: noted })
     const keys = new Set([...allowed, ...restored].map((permit) => keyOfPermit(permit)))
-    reconcile(view, { before: storedLinesOf(view), after, allowed: keys, reprinted, closes, parts }, edits)
+    reconcile(
+      targetOfView(view),
+      { before: storedLinesOf(view), after, allowed: keys, reprinted, closes, parts: parts.map(pathOfPart) },
+      edits,
+    )
     // The default deny of a template is only assumed.
     if (closes.length === 0) rejectTemplates(view, edits)
     const withdrawn = [

@@ -9,6 +9,7 @@ import { deniesSet } from '#policies/access/access-line'
 import { distinctEnds, printAccessEnd } from '#policies/access/access-text'
 import { isOneAddress } from '#policies/access/index-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
 import { compile } from '#policies/compile/compile'
 import { denialsOf } from '#policies/decisions/decided-needs'
 import { accessOfSet, isSet, portRangeOfDenial, setDenialsOf, setOfLine } from '#policies/decisions/denied-sets'
@@ -19,7 +20,6 @@ import { deniedNamespaceOf } from '#policies/items/sets-of-item'
 import { isGone } from '#policies/needs/lifetime'
 import type { End, Need } from '#policies/needs/need'
 import { anyAddress, ownersOf, sides } from '#policies/needs/need'
-import { compilePlatformOf } from '#policies/reconcile/platform-of-view'
 import { selectionOf } from '#policies/record/select-pods'
 import type { Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
@@ -135,7 +135,9 @@ function missingSetLines(view: Assessed, stored: NamespaceLines): readonly Acces
     .flatMap((denial) =>
       linesOfDeniedSet(view, { denial, need: undefined }, { reason: view.decisions.byId.get(denial.id)?.reason }),
     )
-    .filter((line) => compile({ permits: stored.permits, notes: [line] }, compilePlatformOf(view)).denied.size === 0)
+    .filter(
+      (line) => compile({ permits: stored.permits, notes: [line] }, targetOfView(view).platform).denied.size === 0,
+    )
 }
 
 function hasEndHere({ decisions, namespace }: Assessed, denial: Denial): boolean {

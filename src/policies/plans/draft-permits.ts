@@ -13,9 +13,9 @@ import { beyond } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { dnsAccessOf } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
 import { newPod } from '#policies/reach/candidate-pods'
 import { populationOf } from '#policies/reach/population'
-import { compilePlatformOf, usualKind } from '#policies/reconcile/platform-of-view'
 import { dnsTitle } from '#policies/reconcile/rule-comments'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
@@ -55,7 +55,7 @@ export type Addition = {
 export function draftPermits(view: Assessed, addition: Addition, facts: LineFacts): readonly Permit[] {
   const { direction, owner, subjects, selector, peerOwner, needsCilium, lookups = [] } = addition
   const { namespace, policyIndex, context } = view
-  const kind = needsCilium ? 'ciliumnetworkpolicy' : usualKind(view)
+  const kind = needsCilium ? 'ciliumnetworkpolicy' : targetOfView(view).kind
   const workload = subjects === undefined ? owner : undefined
   const pods = workload ? (selector ?? selectTarget(view, workload).selector) : selectorOfLabels(subjects?.labels ?? {})
   const drafts = draftsForPods(namespace, pods)
@@ -86,7 +86,7 @@ export function permitsForDns(
   facts: LineFacts,
   client?: Endpoint,
 ): readonly Permit[] {
-  const kind = facts.lookups === undefined ? usualKind(view) : 'ciliumnetworkpolicy'
+  const kind = facts.lookups === undefined ? targetOfView(view).kind : 'ciliumnetworkpolicy'
   const drafts = draftsForPods(view.namespace, subject.pods)
   allowDns(rulesForDns({ ...view.inventory, kind, view: clusterOptionsOf(view.context).view }, client), [drafts])
   return permitsOfDrafts(view, drafts, { direction: 'egress', kind, facts })
@@ -104,7 +104,7 @@ function permitsOfDrafts(
   const { namespace } = view
   const subject = podsIn(namespace, drafts.target.selector)
   return [...drafts[direction].values()].flatMap(({ peer, ports }) => {
-    const ends = endsOfRulePeer(peer, { kind, namespace, platform: compilePlatformOf(view) })
+    const ends = endsOfRulePeer(peer, { kind, namespace, platform: targetOfView(view).platform })
     const [clients, servers] = direction === 'egress' ? [[subject], ends] : [ends, [subject]]
     const set = printablePartOf({
       clients,

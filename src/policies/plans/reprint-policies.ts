@@ -12,6 +12,7 @@ import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cl
 import { dnsAccessOf } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { viewOf } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
 import { isStillDecided, withStatedGroups } from '#policies/assessment/written-rules'
 import type { Compilation } from '#policies/compile/compile'
 import { hasMark } from '#policies/files/older-rules'
@@ -45,9 +46,9 @@ export function reprintPolicies(assessment: ClusterAssessment, files: readonly s
   const edited = changeLines(assessment, byNamespace.keys(), (view, merged) => {
     const lines = withoutUndone(view, merged)
     const reprinted = byNamespace.get(view.namespace) ?? []
-    const compiled = compileWithout(view, lines, new Set())
+    const compiled = compileWithout(targetOfView(view), lines, new Set())
     for (const policy of reprinted) rejectEdited(view, policy, compiled)
-    const { byPolicy } = placeRules(view, [...compiled.rules.values()], [])
+    const { byPolicy } = placeRules(targetOfView(view), [...compiled.rules.values()], [])
     const permits = reprinted.flatMap((policy) => byPolicy.get(policy) ?? []).flatMap((rule) => rule.permits)
     return { lines, reprinted, restored: permits }
   })
@@ -85,7 +86,7 @@ function rejectEdited(view: Assessed, policy: EditablePolicy, compiled: Compilat
     marked.has(rule.source) || compiledRuleOf(compiled, rule) !== undefined || within([rule], queries).length > 0
   if (
     rulesOfPolicy(policy).every(isOwn) &&
-    canBePrintedAnew(view, policy, (comment) => comment === dnsTitle || hasMark(comment))
+    canBePrintedAnew(targetOfView(view), policy, (comment) => comment === dnsTitle || hasMark(comment))
   )
     return
   throw badRequest(

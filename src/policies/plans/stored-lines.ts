@@ -6,6 +6,7 @@ import { accessIn, namespaceOfEnd } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import { within } from '#policies/access/beyond'
 import { type Assessed, isHeld } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
 import { hasServingRule, isStillDecided } from '#policies/assessment/written-rules'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import type { ParsedFiles } from '#policies/files/policy-files'
@@ -95,5 +96,5 @@ function isCurrentNote(view: Assessed, stored: NamespaceLines, note: AccessLine)
   // The running command stores a denial after its line.
   if (input.staged !== undefined || isStillDecided(decisions, note)) return true
   // Whoever deletes a denial gets its question again. A range leaves the connection out until that is answered.
-  return compileFiles(view, stored).effective.has(note)
+  return compileFiles(targetOfView(view), stored).effective.has(note)
 }

@@ -9,6 +9,7 @@ import type { AccessLine } from '#policies/access/access-line'
 import type { RuleAccess } from '#policies/access/access-of'
 import { printAccess } from '#policies/access/access-text'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
 import { withStatedGroups } from '#policies/assessment/written-rules'
 import type { Compilation } from '#policies/compile/compile'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
@@ -57,7 +58,7 @@ export function splitByOrigin(
   view: Assessed,
   access: readonly RuleAccess[],
 ): { readonly rules: readonly CompiledRule[]; readonly others: readonly RuleAccess[] } {
-  const compiled = compileFiles(view, storedLinesOf(view))
+  const compiled = compileFiles(targetOfView(view), storedLinesOf(view))
   const found = access.map((source) => {
     const rules = (writtenBySource(view).get(source) ?? []).flatMap(
       (written) => compiledRuleOf(compiled, written) ?? [],
@@ -114,9 +115,9 @@ function remainsOf(view: Assessed, permit: Permit, withdrawn: readonly Withdrawn
     printAccess({ ...permit, ports: rule.ports, ...(rule[side].kind !== 'pods' && { [side]: rule[side] }) })
   const byKey = groupBy(withdrawn, ({ rule }) => keyOf(rule))
   const first = withdrawn[0]?.rule
-  const siblings = (rulesByPermit(compileFiles(view, storedLinesOf(view))).get(keyOfPermit(permit)) ?? []).filter(
-    (rule) => rule.home.kind === first?.home.kind,
-  )
+  const siblings = (
+    rulesByPermit(compileFiles(targetOfView(view), storedLinesOf(view))).get(keyOfPermit(permit)) ?? []
+  ).filter((rule) => rule.home.kind === first?.home.kind)
   return [...new Map(siblings.map((rule) => [keyOf(rule), rule]))].flatMap(([key, rule]) => {
     const [port = allPorts] = rule.ports
     const peer = rule[side].kind === 'pods' ? permit[side] : rule[side]

@@ -11,10 +11,6 @@ import {
   oppositeOf,
 } from '#policies/assessment/baselines'
 import { hasDefaultDeny, isHeld, unlabeledPodOf, viewOf } from '#policies/assessment/namespace-view'
-import { titleOfDecision } from '#policies/decisions/decisions'
-import { printDecision } from '#policies/decisions/decisions-text'
-import { dnsProxyId } from '#policies/decisions/ids'
-import type { Permit } from '#policies/decisions/permits'
 import { lacksDnsProxy } from '#policies/items/codes/dns-proxy-offered'
 import { type OpenRulesView, openItems } from '#policies/items/codes/rule-open'
 import type { Acceptance, Item } from '#policies/items/item'

@@ -2,27 +2,23 @@
 
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
-import type { Assessed } from '#policies/assessment/namespace-view'
 import type { Compilation } from '#policies/compile/compile'
 import { compile } from '#policies/compile/compile'
 import type { CompiledRule, PlacedAccess } from '#policies/compile/compiled-rule'
 import { keyOfPlaced } from '#policies/compile/compiled-rule'
 import type { NamespaceLines } from '#policies/store/permits'
 import { keyOfPermit } from '#policies/store/permits'
-import type { FileView } from './own-policies'
 import { beyondRules, writtenRulesOf } from './own-policies'
-import { compilePlatformOf } from './platform-of-view'
+import type { ReconcileTarget } from './target'
 
 export type CompiledFiles = Compilation & {
   /** The keys of the permits whose rules the files lack. They count again once their id is allowed again. */
   readonly dormant: ReadonlySet<string>
 }
 
-type CompiledView = FileView & Pick<Assessed, 'context' | 'inventory' | 'policyIndex'>
-
-export function compileFiles(view: CompiledView, lines: NamespaceLines): CompiledFiles {
+export function compileFiles(view: ReconcileTarget, lines: NamespaceLines): CompiledFiles {
   return getOrAdd(known(view), lines, () => {
-    const lacking = beyondRules(writtenRulesOf(view), compilePlatformOf(view))
+    const lacking = beyondRules(writtenRulesOf(view), view.platform)
     const dormant = new Set<string>()
     // Without a missing rule, those that it has covered must be in the files themselves.
     for (;;) {
@@ -37,12 +33,16 @@ export function compileFiles(view: CompiledView, lines: NamespaceLines): Compile
   })
 }
 
-const known = memoize((_view: CompiledView) => new WeakMap<NamespaceLines, CompiledFiles>())
+const known = memoize((_view: ReconcileTarget) => new WeakMap<NamespaceLines, CompiledFiles>())
 
-export function compileWithout(view: CompiledView, lines: NamespaceLines, dormant: ReadonlySet<string>): Compilation {
+export function compileWithout(
+  view: ReconcileTarget,
+  lines: NamespaceLines,
+  dormant: ReadonlySet<string>,
+): Compilation {
   const permits =
     dormant.size === 0 ? lines.permits : lines.permits.filter((permit) => !dormant.has(keyOfPermit(permit)))
-  return compile({ ...lines, permits }, compilePlatformOf(view))
+  return compile({ ...lines, permits }, view.platform)
 }
 
 /** Returns the compiled rule that a rule of the files is, or undefined if a person has written it. */

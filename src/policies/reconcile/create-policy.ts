@@ -8,8 +8,6 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { decisionsAnnotation } from '#objects/model/policy-kinds'
 import type { SelectedPods } from '#policies/access/access'
 import { directions, podsIn, subjectSideOf } from '#policies/access/access'
-import type { Assessed, NamespaceFiles, NamespacePolicies } from '#policies/assessment/namespace-view'
-import { defaultDenyName, hasDefaultDeny } from '#policies/assessment/namespace-view'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
 import { additionAnnotation } from '#policies/files/deployed-state'
 import { setAnnotation } from '#policies/files/edit-yaml'
@@ -17,17 +15,13 @@ import { deletedFile } from '#policies/files/policy-manifest'
 import { policyName } from '#policies/record/policy-name'
 import { anyValue, labelsText } from '#policies/record/required-labels'
 import type { Edits } from './edit-policy'
-import { defaultDenyLabel, labelsAnnotation, workloadAnnotation } from './own-policies'
+import { defaultDenyLabel, defaultDenyName, labelsAnnotation, workloadAnnotation } from './own-policies'
 import { packNames } from './pack-names'
-import { usualKind } from './platform-of-view'
 import { withPlainLabels } from './print-order'
-import type { PolicyContent, PrintedKind } from './print-policy'
+import type { PolicyContent } from './print-policy'
 import { printOwnPolicy } from './print-policy'
 import { syncWaveAnnotation } from './sync-wave'
-
-export type CreationView = NamespacePolicies &
-  NamespaceFiles &
-  Pick<Assessed, 'clusterNeeds' | 'context' | 'leftOut' | 'workspace'>
+import type { PrintedKind, ReconcileTarget } from './target'
 
 type NewPolicy = Pick<PolicyContent, 'kind' | 'subject' | 'rules' | 'closed'> & {
   readonly name: string
@@ -37,7 +31,7 @@ type NewPolicy = Pick<PolicyContent, 'kind' | 'subject' | 'rules' | 'closed'> & 
 
 /** The name sorts last for kubectl and Kustomize, and the wave for Argo CD, so the allow rules are in place before. */
 export function createDefaultDeny(
-  view: CreationView,
+  view: ReconcileTarget,
   edits: Edits,
   {
     direction,
@@ -47,7 +41,7 @@ export function createDefaultDeny(
 ): void {
   createPolicy(view, edits, {
     name: `${defaultDenyName}-${direction}`,
-    kind: usualKind(view),
+    kind: view.kind,
     subject: podsIn(view.namespace),
     rules,
     closed: [direction],
@@ -60,7 +54,7 @@ export function createDefaultDeny(
 
 /** Creates the policies for rules that have one home, one subject and one kind. Only a workload's policy has both directions. */
 export function createPolicies(
-  view: CreationView,
+  view: ReconcileTarget,
   edits: Edits,
   kind: PrintedKind,
   rules: readonly [CompiledRule, ...CompiledRule[]],
@@ -74,20 +68,20 @@ export function createPolicies(
   if (typeof kind === 'string') createPolicy(view, edits, policy)
   else {
     const forNames = `${first.home.kind === 'namespace' ? 'all-pods' : name.slice(0, 240)}-names`
-    for (const pack of packNames(view.clusterNeeds, kind, rules))
+    for (const pack of packNames(view.surroundings, kind, rules))
       createPolicy(view, edits, { ...policy, name: forNames, rules: pack })
   }
 }
 
 function identityOf(
-  view: CreationView,
+  view: ReconcileTarget,
   { home, direction }: CompiledRule,
   { pods }: SelectedPods,
 ): Required<Pick<NewPolicy, 'name' | 'annotations'>> {
   if (home.kind === 'namespace') return { name: `zz-baseline-${direction}`, annotations: {} }
   if (home.kind === 'workload') {
     const [kind = '', name = ''] = home.workload.split('/')
-    const isClosed = directions.some((one) => hasDefaultDeny(view, one))
+    const isClosed = directions.some(view.surroundings.hasDefaultDeny)
     return {
       name: policyName({ kind, name }),
       annotations: { [workloadAnnotation]: home.workload, ...(!isClosed && { [additionAnnotation]: 'true' }) },
@@ -109,22 +103,18 @@ function identityOf(
 }
 
 /** It takes a free name, because the name of an applied policy would replace that. */
-function createPolicy(view: CreationView, edits: Edits, policy: NewPolicy): void {
-  const { namespace, files, context, parsed, leftOut } = view
+function createPolicy(view: ReconcileTarget, edits: Edits, policy: NewPolicy): void {
+  const { namespace, files, parsed, surroundings } = view
   const { kind, header = [], annotations = {} } = policy
   const prefix = policy.name.startsWith('zz-') && selectsAll(policy.subject.pods) ? 'zz-' : ''
   const { directory, addsLabels } = parsed.homes[prefix === '' ? 'workloads' : 'namespace']
   const word = typeof kind === 'string' ? kind : kind.kind.toLowerCase()
   const fileOf = (name: string): string =>
     `${directory}${portableNameOf(prefix + namespace)}.${name.slice(prefix.length)}.${word}.yaml`
-  // EKS also refuses a policy for names that has the name of a NetworkPolicy.
-  const taken = kind === 'ciliumnetworkpolicy' ? context.cluster.ciliumPolicies : context.cluster.networkPolicies
   const isTaken = (name: string): boolean =>
     (files.get(fileOf(name)) ?? deletedFile) !== deletedFile ||
     edits.has(fileOf(name)) ||
-    taken.has(`${namespace}/${name}`) ||
-    (typeof kind !== 'string' && context.cluster.namePolicies.has(`${kind.kind} ${namespace}/${name}`)) ||
-    leftOut.some((one) => !one.isDropped && one.policy.endsWith(` ${namespace}/${name}`))
+    surroundings.isNameTaken(kind, name)
   let name = policy.name
   for (let count = 2; isTaken(name); count++) name = `${policy.name}-${count}`
   const labels = { 'app.kubernetes.io/managed-by': 'portolan', ...(prefix !== '' && { [defaultDenyLabel]: 'true' }) }

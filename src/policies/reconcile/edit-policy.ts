@@ -4,11 +4,11 @@ import { type ObjectRef, printRef } from '#base/finding'
 import { sha256Hex } from '#base/hash'
 import { isRecord } from '#base/json'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import type { Assessed } from '#policies/assessment/namespace-view'
 import { appendItems, type YamlPath } from '#policies/files/edit-yaml'
 import { splitDocuments } from '#policies/files/parse-policies'
 import { findPolicyPlace } from '#policies/files/policy-files'
 import type { CommentedPolicy, CommentedRule } from '#policies/rules/policy-text'
+import type { PolicyFolder } from './target'
 
 /** The documents of each changed or new file. */
 export type Edits = Map<string, string[]>
@@ -17,7 +17,7 @@ export const policyTypeOf = { ingress: 'Ingress', egress: 'Egress' } as const
 
 /** Returns false, and changes nothing, if the policy's text cannot be edited in place. */
 export function editPolicy(
-  { files, parsed }: Pick<Assessed, 'files' | 'parsed'>,
+  { files, parsed }: Pick<PolicyFolder, 'files' | 'parsed'>,
   edits: Edits,
   policy: ObjectRef,
   edit: (text: string, root: YamlPath) => string | undefined,
@@ -31,13 +31,13 @@ export function editPolicy(
 }
 
 export function appendRules(
-  assessed: Pick<Assessed, 'files' | 'parsed'>,
+  view: Pick<PolicyFolder, 'files' | 'parsed'>,
   edits: Edits,
   host: ObjectRef,
   policy: CommentedPolicy,
   closed: readonly Direction[],
 ): boolean {
-  const spec = assessed.parsed.manifests.get(printRef(host))?.value.spec
+  const spec = view.parsed.manifests.get(printRef(host))?.value.spec
   const listed: readonly unknown[] = isRecord(spec) && Array.isArray(spec.policyTypes) ? spec.policyTypes : []
   // A new policy type would also put the rules into effect that the policy already has for it.
   const isDormant = (direction: Direction): boolean =>
@@ -46,7 +46,7 @@ export function appendRules(
     isRecord(spec) &&
     Object.keys(spec[direction] ?? []).length > 0
   if (closed.some(isDormant)) return false
-  return editPolicy(assessed, edits, host, (original, root) => {
+  return editPolicy(view, edits, host, (original, root) => {
     let text: string | undefined = original
     for (const direction of closed) {
       // An applied policy keeps the types that were once defaulted, so a new direction must be explicit.

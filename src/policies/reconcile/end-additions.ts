@@ -2,18 +2,18 @@
 
 import { isMap, isScalar } from 'yaml'
 import { refOf } from '#objects/model/meta'
-import type { Assessed } from '#policies/assessment/namespace-view'
 import { additionAnnotation } from '#policies/files/deployed-state'
 import { findNode, parseNode } from '#policies/files/edit-yaml'
-import { policiesInFiles } from '#policies/store/workspace'
 import type { Edits } from './edit-policy'
 import { editPolicy } from './edit-policy'
 import type { FileView } from './own-policies'
 import { isUnlocked } from './own-policies'
+import type { PolicyFolder } from './target'
+import { policiesOfFolder } from './target'
 
 /** Removes the mark, so that the policy is the same whether it was written before or after the default deny. */
-export function endAdditions(view: FileView & Pick<Assessed, 'files'>, edits: Edits): void {
-  const refs = policiesInFiles(view.workspace, view.namespace)
+export function endAdditions(view: FileView & Pick<PolicyFolder, 'files'>, edits: Edits): void {
+  const refs = policiesOfFolder(view)
     .filter(({ meta }) => additionAnnotation in meta.annotations)
     .map(({ meta }) => refOf(meta))
   for (const ref of refs.filter((one) => isUnlocked(view, one)))

@@ -8,7 +8,6 @@ import { refOf } from '#objects/model/meta'
 import { directions, peerSideOf } from '#policies/access/access'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { isOfPortolan, subjectOfPolicy } from '#policies/access/access-of'
-import type { Assessed } from '#policies/assessment/namespace-view'
 import type { Compilation } from '#policies/compile/compile'
 import { parseNode } from '#policies/files/edit-yaml'
 import { splitDocuments } from '#policies/files/parse-policies'
@@ -19,9 +18,10 @@ import type { WrittenRule } from './own-policies'
 import { isUnlocked, rulesOfPolicy } from './own-policies'
 import { withoutActions } from './print-policy'
 import { commentsOfRule } from './rule-comments'
+import type { ReconcileTarget } from './target'
 
 /** True if the `spec` has only compiled rules, and only the fields and the comments that Portolan prints. */
-export function isUnedited(view: Assessed, policy: EditablePolicy, compiled: Compilation): boolean {
+export function isUnedited(view: ReconcileTarget, policy: EditablePolicy, compiled: Compilation): boolean {
   const written = rulesOfPolicy(policy)
   const rules = written.flatMap((rule) => compiledRuleOf(compiled, rule) ?? [])
   if (rules.length < written.length) return false
@@ -31,7 +31,7 @@ export function isUnedited(view: Assessed, policy: EditablePolicy, compiled: Com
 
 /** True if printing the `spec` anew would lose no field, and no comment besides the known ones. */
 export function canBePrintedAnew(
-  view: Assessed,
+  view: ReconcileTarget,
   policy: EditablePolicy,
   isKnown: (comment: string) => boolean,
 ): boolean {

@@ -3,15 +3,15 @@
 import { isScalar, isSeq } from 'yaml'
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
-import type { Assessed, NamespaceFiles } from '#policies/assessment/namespace-view'
 import { appendItems, findNode, parseNode, removeItem } from '#policies/files/edit-yaml'
 import { directoryOf } from '#policies/files/plain-home'
 import { deletedFile, isKustomization } from '#policies/files/policy-manifest'
 import type { Home } from '#policies/files/rendering'
 import type { Edits } from './edit-policy'
+import type { PolicyFolder } from './target'
 
 /** Lists each new file in the kustomization of its directory, if that has one. */
-export function listInKustomization({ files, parsed: { homes }, root }: NamespaceFiles, edits: Edits): void {
+export function listInKustomization({ files, parsed: { homes }, root }: PolicyFolder, edits: Edits): void {
   const isNew = (path: string): boolean => (files.get(path) ?? deletedFile) === deletedFile && path.endsWith('.yaml')
   const added = [...edits.keys()].filter((path) => isNew(path) && !isKustomization(path)).sort()
   const homeOf = (path: string): Home => homes[/(?:^|\/)zz-[^/]*$/.test(path) ? 'namespace' : 'workloads']
@@ -33,7 +33,7 @@ export function listInKustomization({ files, parsed: { homes }, root }: Namespac
 }
 
 /** Returns false, and changes nothing, if a kustomization would still list the file. */
-export function unlist({ files, parsed }: Pick<Assessed, 'files' | 'parsed'>, file: string, edits: Edits): boolean {
+export function unlist({ files, parsed }: Pick<PolicyFolder, 'files' | 'parsed'>, file: string, edits: Edits): boolean {
   const unlisted = new Map<string, string>()
   for (const path of [...files.keys()].filter(isKustomization)) {
     const text = edits.get(path)?.join('') ?? files.get(path) ?? ''

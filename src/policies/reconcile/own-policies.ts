@@ -4,17 +4,18 @@ import type { ObjectRef } from '#base/finding'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { isEditableKind } from '#objects/model/policy-kinds'
 import type { AccessEnd } from '#policies/access/access'
 import { subjectSideOf } from '#policies/access/access'
 import type { EditablePolicy, RuleAccess } from '#policies/access/access-of'
 import { accessOf, isOfPortolan } from '#policies/access/access-of'
 import { beyond } from '#policies/access/beyond'
-import type { Assessed } from '#policies/assessment/namespace-view'
-import { defaultDenyName } from '#policies/assessment/namespace-view'
-import type { CompilePlatform, PlacedAccess, RuleHome } from '#policies/compile/compiled-rule'
+import type { PlacedAccess, RuleHome } from '#policies/compile/compiled-rule'
 import { keyOfPlaced, reachesSameServices } from '#policies/compile/compiled-rule'
 import { homeOfPods } from '#policies/compile/permit-forms'
-import { policiesInFiles } from '#policies/store/workspace'
+import type { CompilePlatform } from '#policies/store/platform'
+import type { PolicyFolder } from './target'
+import { policiesOfFolder } from './target'
 
 /** Lets kubectl apply the default deny after the other policies, whatever their kinds. */
 export const defaultDenyLabel = 'portolan.dev/default-deny'
@@ -24,13 +25,13 @@ export const labelsAnnotation = 'portolan.dev/pods'
 
 export const workloadAnnotation = 'portolan.dev/workload'
 
-export type FileView = Pick<Assessed, 'namespace' | 'parsed' | 'workspace'>
+export type FileView = Pick<PolicyFolder, 'namespace' | 'parsed'>
 
 /** A rule of the files. One `source` is several rules if the DNS proxy passes several names on its port. */
 export type WrittenRule = PlacedAccess & { readonly source: RuleAccess }
 
-export function writtenRulesOf({ workspace, namespace }: FileView): readonly WrittenRule[] {
-  return policiesInFiles(workspace, namespace).flatMap((policy) => rulesOfPolicy(policy))
+export function writtenRulesOf(view: FileView): readonly WrittenRule[] {
+  return policiesOfFolder(view).flatMap((policy) => rulesOfPolicy(policy))
 }
 
 export const rulesOfPolicy = memoize((policy: EditablePolicy): readonly WrittenRule[] =>
@@ -65,7 +66,7 @@ export function isDefaultDeny({ meta }: EditablePolicy): boolean {
 }
 
 /** False for a policy that other deployments share, or whose text is not what gets deployed. */
-export function isUnlocked({ parsed }: Pick<Assessed, 'parsed'>, policy: ObjectRef): boolean {
+export function isUnlocked({ parsed }: Pick<PolicyFolder, 'parsed'>, policy: ObjectRef): boolean {
   return !parsed.locks.has(printRef(policy))
 }
 
@@ -95,4 +96,10 @@ export function beyondRules(
         ),
       )
     })
+}
+
+export const defaultDenyName = 'zz-default-deny'
+
+export function isEditablePolicy({ parsed, namespace }: FileView, policy: ObjectRef): boolean {
+  return isEditableKind(policy.kind) && policy.namespace === namespace && parsed.manifests.has(printRef(policy))
 }

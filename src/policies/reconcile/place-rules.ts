@@ -7,17 +7,16 @@ import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { refOf } from '#objects/model/meta'
-import { directions, subjectSideOf } from '#policies/access/access'
+import { subjectSideOf } from '#policies/access/access'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { isOfPortolan, subjectOfPolicy } from '#policies/access/access-of'
 import { printAccessEnd } from '#policies/access/access-text'
-import type { Assessed } from '#policies/assessment/namespace-view'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
-import { policiesInFiles } from '#policies/store/workspace'
 import { homeOfPolicy, isDefaultDeny, isUnlocked, rulesOfPolicy } from './own-policies'
 import { fitInOnePolicy, namesOfRules } from './pack-names'
-import { kindsOfRules, usualKind } from './platform-of-view'
-import type { PrintedKind } from './print-policy'
+import { kindOfRule } from './policy-kinds'
+import type { PrintedKind, ReconcileTarget } from './target'
+import { policiesOfFolder } from './target'
 
 export type PlacedRules = {
   readonly byPolicy: ReadonlyMap<EditablePolicy, readonly CompiledRule[]>
@@ -30,13 +29,17 @@ export type PlacedRules = {
 type RulesOfPolicy = { readonly kind: PrintedKind; readonly rules: readonly [CompiledRule, ...CompiledRule[]] }
 
 /** `closes` are the directions that get a default deny. */
-export function placeRules(view: Assessed, rules: readonly CompiledRule[], closes: readonly Direction[]): PlacedRules {
+export function placeRules(
+  view: ReconcileTarget,
+  rules: readonly CompiledRule[],
+  closes: readonly Direction[],
+): PlacedRules {
   const byPolicy = new Map<EditablePolicy, CompiledRule[]>()
   const [byDefaultDeny, unplaced]: [CompiledRule[], CompiledRule[]] = [[], []]
   for (const group of groupByPolicy(view, rules)) {
     const [{ home, direction }] = group.rules
     const host = findHost(view, group)
-    if (home.kind === 'namespace' && closes.includes(direction) && group.kind === usualKind(view))
+    if (home.kind === 'namespace' && closes.includes(direction) && group.kind === view.kind)
       byDefaultDeny.push(...group.rules)
     else if (host === undefined) unplaced.push(...group.rules)
     else getOrAdd(byPolicy, host, (): CompiledRule[] => []).push(...group.rules)
@@ -45,9 +48,9 @@ export function placeRules(view: Assessed, rules: readonly CompiledRule[], close
 }
 
 /** Returns the groups in one order, so that two policies with one name get their suffixes in the same way. */
-export function groupByPolicy(view: Assessed, rules: readonly CompiledRule[]): readonly RulesOfPolicy[] {
+export function groupByPolicy(view: ReconcileTarget, rules: readonly CompiledRule[]): readonly RulesOfPolicy[] {
   if (rules.length === 0) return []
-  const kindOf = kindsOfRules(view)
+  const kindOf = (rule: CompiledRule): PrintedKind => kindOfRule(view, rule)
   const keyOf = (rule: CompiledRule): string => {
     const { home, direction } = rule
     const subject = printAccessEnd(rule[subjectSideOf(rule)])
@@ -62,28 +65,28 @@ function nameOfKind(kind: PrintedKind): string {
   return typeof kind === 'string' ? kind : kind.kind.toLowerCase()
 }
 
-function findHost(view: Assessed, { kind, rules }: RulesOfPolicy): EditablePolicy | undefined {
+function findHost(view: ReconcileTarget, { kind, rules }: RulesOfPolicy): EditablePolicy | undefined {
   const [rule] = rules
   const hosts = hostsBySubject(view).get(`${rule.home.kind} ${printAccessEnd(rule[subjectSideOf(rule)])}`) ?? []
   return hosts.find((policy) => {
     if (policy.meta.kind.toLowerCase() !== nameOfKind(kind)) return false
-    if (rule.home.kind !== 'workload' && !isolatedBy(view, policy).includes(rule.direction)) return false
+    if (rule.home.kind !== 'workload' && !view.surroundings.isolatedBy(policy).includes(rule.direction)) return false
     return (
       typeof kind === 'string' ||
-      fitInOnePolicy(view.clusterNeeds, kind, namesOfRules([...rulesOfPolicy(policy), ...rules]))
+      fitInOnePolicy(view.surroundings, kind, namesOfRules([...rulesOfPolicy(policy), ...rules]))
     )
   })
 }
 
 /** Portolan's policies that can take a rule. The default deny comes first. */
-const hostsBySubject = memoize((view: Assessed): ReadonlyMap<string | undefined, readonly EditablePolicy[]> => {
-  const { parsed, workspace, namespace } = view
+const hostsBySubject = memoize((view: ReconcileTarget): ReadonlyMap<string | undefined, readonly EditablePolicy[]> => {
+  const { parsed } = view
   const canTakeRules = ({ meta }: EditablePolicy): boolean =>
     isOfPortolan(meta) &&
     parsed.templated.length === 0 &&
     isUnlocked(view, refOf(meta)) &&
     !parsed.manifests.get(printRef(refOf(meta)))?.origin.file.endsWith('.json')
-  const policies = policiesInFiles(workspace, namespace)
+  const policies = policiesOfFolder(view)
     .filter(canTakeRules)
     .sort((a, b) => Number(isDefaultDeny(b)) - Number(isDefaultDeny(a)) || compareText(a.meta.name, b.meta.name))
   return groupBy(policies, (policy) => {
@@ -91,11 +94,3 @@ const hostsBySubject = memoize((view: Assessed): ReadonlyMap<string | undefined,
     return subject && `${homeOfPolicy(policy, subject).kind} ${printAccessEnd(subject)}`
   })
 })
-
-/** Returns the directions in which a policy isolates its pods. */
-export function isolatedBy(view: Assessed, { meta }: EditablePolicy): readonly Direction[] {
-  const halves = halvesByName(view).get(printRef(refOf(meta))) ?? []
-  return directions.filter((direction) => halves.some((half) => half.direction === direction && half.isolates))
-}
-
-const halvesByName = memoize(({ policies }: Assessed) => groupBy(policies, ({ source }) => printRef(source.object)))

@@ -12,15 +12,12 @@ import { allowedBy } from '#policies/access/access-line'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { beyond, isSameEnd, within } from '#policies/access/beyond'
 import { isOneAddress } from '#policies/access/index-access'
-import type { Assessed } from '#policies/assessment/namespace-view'
 import type { Compilation } from '#policies/compile/compile'
-import type { CompiledRule, CompilePlatform } from '#policies/compile/compiled-rule'
+import type { CompiledRule } from '#policies/compile/compiled-rule'
 import { keyOfPlaced } from '#policies/compile/compiled-rule'
-import type { ClosedPart } from '#policies/items/item'
-import { accessOfParts } from '#policies/items/part-access'
 import type { NamespaceLines } from '#policies/store/permits'
 import { keyOfPermit, linesOfPermits } from '#policies/store/permits'
-import { policiesInFiles } from '#policies/store/workspace'
+import type { CompilePlatform } from '#policies/store/platform'
 import { compiledRuleOf, compileFiles, compileWithout } from './compile-files'
 import { createDefaultDeny, createPolicies } from './create-policy'
 import type { Edits } from './edit-policy'
@@ -28,9 +25,12 @@ import { endAdditions } from './end-additions'
 import type { WrittenRule } from './own-policies'
 import { beyondRules, isUnlocked, rulesOfPolicy, writtenRulesOf } from './own-policies'
 import { groupByPolicy, placeRules } from './place-rules'
-import { compilePlatformOf } from './platform-of-view'
 import { removeParts } from './remove-parts'
+import type { ClosedPath } from './rule-paths'
+import { accessOfPaths } from './rule-paths'
 import { replaceWave, waveOf } from './sync-wave'
+import type { ReconcileTarget } from './target'
+import { policiesOfFolder } from './target'
 import { updatePolicy } from './update-policy'
 
 export type LinesChange = {
@@ -43,10 +43,10 @@ export type LinesChange = {
   /** The directions that get a default deny. */
   readonly closes: readonly Direction[]
   /** The rules without a line that a decision removes. */
-  readonly parts: readonly ClosedPart[]
+  readonly parts: readonly ClosedPath[]
 }
 
-export function reconcile(view: Assessed, change: LinesChange, edits: Edits): void {
+export function reconcile(view: ReconcileTarget, change: LinesChange, edits: Edits): void {
   const before = compileFiles(view, change.before)
   const dormant = new Set([...before.dormant].filter((key) => !change.allowed.has(key)))
   const after = compileWithout(view, change.after, dormant)
@@ -56,17 +56,17 @@ export function reconcile(view: Assessed, change: LinesChange, edits: Edits): vo
     .filter((rule) => !after.rules.has(keyOfPlaced(rule)))
   const stale = new Set([...findStale(view, { before, after }), ...findRefitted(written, before, change), ...unlisted])
   const removed = new Set(
-    accessOfParts(
-      view.workspace,
+    accessOfPaths(
+      view,
       change.parts.filter(({ except }) => except === undefined),
     ),
   )
   const remaining = written.filter((rule) => !stale.has(rule) && !removed.has(rule.source))
-  const added = findMissing({ before, after }, { written, remaining }, change.allowed, compilePlatformOf(view))
+  const added = findMissing({ before, after }, { written, remaining }, change.allowed, view.platform)
   const { byPolicy, byDefaultDeny, unplaced } = placeRules(view, added, change.closes)
-  const partsByPolicy = groupBy(change.parts, ({ policy }) => printRef(policy.source.object))
+  const partsByPolicy = groupBy(change.parts, ({ policy }) => printRef(policy))
   const homeless = [...unplaced]
-  for (const policy of policiesInFiles(view.workspace, view.namespace)) {
+  for (const policy of policiesOfFolder(view)) {
     const name = printRef(refOf(policy.meta))
     const own = rulesOfPolicy(policy)
     const update = {
@@ -99,7 +99,7 @@ export function reconcile(view: Assessed, change: LinesChange, edits: Edits): vo
 type Outputs = { readonly before: Compilation; readonly after: Compilation }
 
 /** Returns the compiled rules of the files that the new output lacks. One that is only covered stays where it cannot be edited. */
-function findStale(view: Assessed, { before, after }: Outputs): readonly WrittenRule[] {
+function findStale(view: ReconcileTarget, { before, after }: Outputs): readonly WrittenRule[] {
   return writtenRulesOf(view).filter((rule) => {
     const key = keyOfPlaced(rule)
     if (after.rules.has(key) || compiledRuleOf(before, rule) === undefined) return false

@@ -2,15 +2,15 @@
 
 import { isScalar } from 'yaml'
 import { refOf } from '#objects/model/meta'
-import type { Assessed } from '#policies/assessment/namespace-view'
 import type { Compilation } from '#policies/compile/compile'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
 import { findNode, parseNode } from '#policies/files/edit-yaml'
-import { policiesInFiles } from '#policies/store/workspace'
 import type { Edits } from './edit-policy'
 import { editPolicy } from './edit-policy'
 import type { FileView } from './own-policies'
 import { isDefaultDeny, isUnlocked } from './own-policies'
+import type { PolicyFolder } from './target'
+import { policiesOfFolder } from './target'
 
 export const syncWaveAnnotation = 'argocd.argoproj.io/sync-wave'
 
@@ -26,12 +26,12 @@ export function waveOf({ rules }: Compilation): string {
 
 /** A wave that the user has chosen stays. */
 export function replaceWave(
-  view: FileView & Pick<Assessed, 'files'>,
+  view: FileView & Pick<PolicyFolder, 'files'>,
   { from, to }: { readonly from: string; readonly to: string },
   edits: Edits,
 ): void {
   if (from === to) return
-  const refs = policiesInFiles(view.workspace, view.namespace)
+  const refs = policiesOfFolder(view)
     .filter(isDefaultDeny)
     .map(({ meta }) => refOf(meta))
   for (const ref of refs.filter((one) => isUnlocked(view, one)))

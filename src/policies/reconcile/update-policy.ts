@@ -4,38 +4,31 @@ import { printRef } from '#base/finding'
 import { invariant } from '#base/invariant'
 import { badRequest } from '#diagnosis/context/query-error'
 import { selectsAll } from '#network/policy/evaluate/describe-policy'
-import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { refOf } from '#objects/model/meta'
 import { findNamePolicyKind } from '#objects/model/policy-kinds'
 import { directions } from '#policies/access/access'
 import type { EditablePolicy } from '#policies/access/access-of'
-import { accessOf, isOfPortolan, subjectOfPolicy } from '#policies/access/access-of'
+import { accessOf, deniedAccessOf, isOfPortolan, subjectOfPolicy } from '#policies/access/access-of'
 import { printAccess } from '#policies/access/access-text'
-import type { Assessed } from '#policies/assessment/namespace-view'
-import { hasDefaultDeny } from '#policies/assessment/namespace-view'
 import type { Compilation } from '#policies/compile/compile'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
 import { joinRules, keyOfPlaced } from '#policies/compile/compiled-rule'
-import { additionAnnotation } from '#policies/files/deployed-state'
 import { findPolicyPlace } from '#policies/files/policy-files'
 import { deletedFile } from '#policies/files/policy-manifest'
-import type { ClosedPart, RulePart } from '#policies/items/item'
-import { accessOfParts, partsOfAccess } from '#policies/items/part-access'
-import { isGone } from '#policies/needs/lifetime'
-import type { PodOwner } from '#policies/record/pod-owners'
 import { compiledRuleOf } from './compile-files'
 import type { Edits } from './edit-policy'
 import { appendRules, editPolicy } from './edit-policy'
 import { hasNotes, isUnedited, specOf } from './find-edits'
 import { unlist } from './list-in-kustomization'
 import type { WrittenRule } from './own-policies'
-import { isDefaultDeny } from './own-policies'
-import { isolatedBy } from './place-rules'
 import type { PolicyContent } from './print-policy'
 import { printOwnPolicy, renderRules } from './print-policy'
 import { removeParts } from './remove-parts'
 import { commentsOfRule } from './rule-comments'
+import type { ClosedPath, RulePath } from './rule-paths'
+import { accessOfPaths, pathsOfAccess } from './rule-paths'
+import type { ReconcileTarget } from './target'
 
 export type PolicyUpdate = {
   readonly policy: EditablePolicy
@@ -47,13 +40,13 @@ export type PolicyUpdate = {
   readonly remaining: readonly WrittenRule[]
   readonly added: readonly CompiledRule[]
   /** Its other rules that a decision removes. */
-  readonly parts: readonly ClosedPart[]
+  readonly parts: readonly ClosedPath[]
   /** Set if the user wants it printed anew, although it differs from the previous output. */
   readonly isReprinted: boolean
 }
 
 /** Returns the added rules that the policy cannot take. */
-export function updatePolicy(view: Assessed, update: PolicyUpdate, edits: Edits): readonly CompiledRule[] {
+export function updatePolicy(view: ReconcileTarget, update: PolicyUpdate, edits: Edits): readonly CompiledRule[] {
   const { policy, stale, added, parts, remaining, isReprinted } = update
   const hasOtherRules = isReprinted || stale.length + added.length + parts.length > 0
   if (!hasOtherRules && !hasOtherComments(update)) return []
@@ -79,12 +72,12 @@ function hasOtherComments({ remaining, before, after }: PolicyUpdate): boolean {
 }
 
 /** Replaces the `spec`. The comments and the metadata above it stay as they are. */
-function printAnew(view: Assessed, { policy, after, remaining, added }: PolicyUpdate, edits: Edits): void {
+function printAnew(view: ReconcileTarget, { policy, after, remaining, added }: PolicyUpdate, edits: Edits): void {
   const rules = joinRules([...remaining.flatMap((rule) => compiledRuleOf(after, rule) ?? []), ...added])
-  const isolated = isolatedBy(view, policy)
+  const isolated = view.surroundings.isolatedBy(policy)
   const isNeeded = (direction: Direction): boolean =>
     rules.some((rule) => rule.direction === direction) ||
-    (isolated.includes(direction) && (rules.length === 0 || !isClosedWithout(view, policy, direction)))
+    (isolated.includes(direction) && (rules.length === 0 || !view.surroundings.isClosedWithout(policy, direction)))
   const content = contentOf(view, policy, rules, directions.filter(isNeeded))
   const spec = specOf(printOwnPolicy(content, { header: [], metadata: {} }))
   editPolicy(view, edits, refOf(policy.meta), (text) => {
@@ -94,7 +87,7 @@ function printAnew(view: Assessed, { policy, after, remaining, added }: PolicyUp
 }
 
 function contentOf(
-  view: Assessed,
+  view: ReconcileTarget,
   policy: EditablePolicy,
   rules: readonly CompiledRule[],
   closed: readonly Direction[],
@@ -106,7 +99,7 @@ function contentOf(
   return { namespace: view.namespace, kind, subject, rules, closed, addsLabels }
 }
 
-function editInPlace(view: Assessed, update: PolicyUpdate, edits: Edits): readonly CompiledRule[] {
+function editInPlace(view: ReconcileTarget, update: PolicyUpdate, edits: Edits): readonly CompiledRule[] {
   const { parts, rewritten } = partsOfStale(view, update)
   removeParts(view, [...update.parts, ...parts], edits)
   const added = [...update.added, ...rewritten]
@@ -121,15 +114,15 @@ function editInPlace(view: Assessed, update: PolicyUpdate, edits: Edits): readon
  * so it goes whole, and its other ports are `rewritten`.
  */
 function partsOfStale(
-  view: Assessed,
+  view: ReconcileTarget,
   { policy, stale, remaining, after }: PolicyUpdate,
-): { readonly parts: readonly RulePart[]; readonly rewritten: readonly CompiledRule[] } {
+): { readonly parts: readonly RulePath[]; readonly rewritten: readonly CompiledRule[] } {
   const staying = new Set(remaining.map(({ source }) => source))
-  const exact = partsOfAccess(
+  const exact = pathsOfAccess(
     view,
     stale.flatMap(({ source }) => (staying.has(source) ? [] : source)),
   )
-  const removed = new Set(accessOfParts(view.workspace, exact))
+  const removed = new Set(accessOfPaths(view, exact))
   // A rule that is only covered does no harm.
   const left = stale.filter((rule) => !removed.has(rule.source) && !after.covered.has(keyOfPlaced(rule)))
   const peers = new Set(left.map(({ source }) => source.peerPath))
@@ -143,72 +136,39 @@ function partsOfStale(
       )
     })
   const whole = accessOf([policy]).filter(({ peerPath }) => peers.has(peerPath))
-  return { parts: [...exact, ...partsOfAccess(view, whole)], rewritten }
+  return { parts: [...exact, ...pathsOfAccess(view, whole)], rewritten }
 }
 
-/** True if another policy denies this direction for every pod. */
-function isClosedWithout(view: Assessed, policy: EditablePolicy, direction: Direction): boolean {
-  if (isDefaultDeny(policy) || !hasDefaultDeny(view, direction)) return false
-  const name = printRef(refOf(policy.meta))
-  const general = policiesSelecting(view.policyIndex, direction, view.unlabeledPod.of).policies
-  return general.some(({ source, isolates }) => isolates && printRef(source.object) !== name)
-}
-
-/** Deletes the file of a policy without rules, unless it isolates a pod that nothing else does, or has a person's notes. */
-function deleteIfPurposeless(view: Assessed, update: PolicyUpdate, edits: Edits): void {
-  const { policy } = update
+/** Deletes the file of a policy without rules, if nothing depends on it. */
+function deleteIfPurposeless(view: ReconcileTarget, update: PolicyUpdate, edits: Edits): void {
+  const { policy, stale, parts, after } = update
   if (!isOfPortolan(policy.meta)) {
     deleteIfOnlyOpen(view, update, edits)
     return
   }
-  const ref = refOf(policy.meta)
-  const place = findPolicyPlace(view.files, view.parsed, ref)
+  const place = findPolicyPlace(view.files, view.parsed, refOf(policy.meta))
   const [text = deletedFile, other] = (place && edits.get(place.file)) ?? []
   if (place === undefined || place.root.length > 0 || text === deletedFile || other !== undefined) return
-  if (mustReplaceApplied(view, update)) return
-  const isNeedless = (direction: Direction): boolean =>
-    isClosedWithout(view, policy, direction) || hasOnlyAdded(view, policy, direction)
-  if (!isolatedBy(view, policy).every(isNeedless)) return
-  const subjects = view.subjects.get(printRef(ref)) ?? []
-  const isWanted = hasNotes(text) && subjects.some((owner) => !isGone(view, owner))
-  if (!isWanted && unlist(view, place.file, edits)) edits.set(place.file, [deletedFile])
+  const losesAccess = parts.length > 0 || stale.some((rule) => !after.covered.has(keyOfPlaced(rule)))
+  const isNeedless = view.surroundings.mayDelete({ policy, losesAccess, hasNotes: hasNotes(text) })
+  if (isNeedless && unlist(view, place.file, edits)) edits.set(place.file, [deletedFile])
 }
 
 /**
  * Deletes a handwritten policy that has lost its last rule, which was open, unless it isolates a pod that nothing else does.
  * If nothing prunes its applied copy, that becomes an item with the command that deletes it.
  */
-function deleteIfOnlyOpen(view: Assessed, { policy, parts }: PolicyUpdate, edits: Edits): void {
-  const name = printRef(refOf(policy.meta))
+function deleteIfOnlyOpen(view: ReconcileTarget, { policy, parts }: PolicyUpdate, edits: Edits): void {
+  const { isolatedBy, isClosedWithout } = view.surroundings
   const place = findPolicyPlace(view.files, view.parsed, refOf(policy.meta))
-  const hasOtherRule = view.policies.some(
-    ({ source, rules }) =>
-      printRef(source.object) === name && rules.some(({ path }) => !parts.some((part) => part.path.startsWith(path))),
-  )
-  if (place === undefined || place.root.length > 0 || hasOtherRule || !parts.some((part) => part.isOpenRule)) return
-  if (!isolatedBy(view, policy).every((direction) => isClosedWithout(view, policy, direction))) return
+  if (place === undefined || place.root.length > 0 || hasDenyRule(policy) || !parts.some((part) => part.isOpenRule))
+    return
+  if (!isolatedBy(policy).every((direction) => isClosedWithout(policy, direction))) return
   const rest = (edits.get(place.file) ?? []).with(place.document, '')
   if (rest.some((text) => /^(?!---)\s*[^#\s]/m.test(text))) edits.set(place.file, rest)
   else if (unlist(view, place.file, edits)) edits.set(place.file, [deletedFile])
 }
 
-/** `kubectl apply` deletes nothing, so only the empty policy takes the withdrawn access out of a cluster that has it. */
-function mustReplaceApplied(view: Assessed, { policy, stale, parts, after }: PolicyUpdate): boolean {
-  if (parts.length === 0 && stale.every((rule) => after.covered.has(keyOfPlaced(rule)))) return false
-
-  const name = printRef(refOf(policy.meta))
-  const isApplied = view.today.policyIndex.policies.some(
-    ({ source, rules }) => rules.length > 0 && printRef(source.object) === name,
-  )
-  return isApplied && (view.subjects.get(name) ?? []).some((owner) => !isGone(view, owner))
-}
-
-/** True if a policy was written to add access in a namespace that is not closed, and others still isolate its pods. */
-function hasOnlyAdded(view: Assessed, policy: EditablePolicy, direction: Direction): boolean {
-  const name = printRef(refOf(policy.meta))
-  const isIsolated = (owner: PodOwner): boolean =>
-    policiesSelecting(view.policyIndex, direction, view.endpointOf(owner).of).policies.some(
-      ({ source, isolates }) => isolates && printRef(source.object) !== name,
-    )
-  return additionAnnotation in policy.meta.annotations && (view.subjects.get(name) ?? []).every(isIsolated)
+function hasDenyRule(policy: EditablePolicy): boolean {
+  return 'specs' in policy && deniedAccessOf([policy]).length > 0
 }

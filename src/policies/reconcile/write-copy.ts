@@ -3,14 +3,14 @@
 import type { Meta } from '#objects/model/meta'
 import { refOf } from '#objects/model/meta'
 import { decisionsAnnotation } from '#objects/model/policy-kinds'
-import type { Assessed } from '#policies/assessment/namespace-view'
 import { setAnnotation } from '#policies/files/edit-yaml'
 import type { Edits } from './edit-policy'
 import { editPolicy } from './edit-policy'
+import type { PolicyFolder } from './target'
 
 /** Returns false if the text of the carrier cannot be edited. An empty copy deletes the annotation. */
 export function writeCopy(
-  view: Pick<Assessed, 'files' | 'parsed'>,
+  view: Pick<PolicyFolder, 'files' | 'parsed'>,
   edits: Edits,
   carrier: Meta,
   copy: string,

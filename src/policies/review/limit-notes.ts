@@ -7,8 +7,8 @@ import { firstPortRangeOf } from '#diagnosis/context/platform/skipped-policies'
 import { enrolledPodsOf } from '#network/istio/enrollment'
 import { refOf } from '#objects/model/meta'
 import { namesOfPolicy } from '#objects/model/name-policy'
+import { countAddresses } from '#policies/assessment/count-addresses'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { countAddresses } from '#policies/reconcile/pack-names'
 import type { PodOwner } from '#policies/record/pod-owners'
 
 type LimitSources = Pick<

@@ -7,11 +7,11 @@ import { printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import { directions } from '#policies/access/access'
 import { type Assessor, type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
 import { hasDefaultDeny, releaseOfPolicy, viewOf } from '#policies/assessment/namespace-view'
 import { printRelease } from '#policies/files/policy-release'
 import { openItems } from '#policies/items/codes/rule-open'
-import { directions } from '#policies/standing/judge-need'
 
 /** Returns an assessor under which a call that only the policies of such a release admit still needs a rule. */
 export function replacingChartPolicies(assess: Assessor): Assessor {

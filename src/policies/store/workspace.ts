@@ -206,7 +206,11 @@ export function markedAccessIn(
 /** Returns the policies of a namespace that its files have. A trial is temporary, and so is left out. */
 export function policiesInFiles(workspace: Workspace, namespace: string): readonly EditablePolicy[] {
   const input = workspace.get(namespace)
-  return input === undefined ? [] : editablePoliciesIn(lastingPolicies(parseInput(namespace, input).cluster), namespace)
+  return input === undefined ? [] : lastingPoliciesIn(parseInput(namespace, input), namespace)
+}
+
+export function lastingPoliciesIn({ cluster }: ParsedFiles, namespace: string): readonly EditablePolicy[] {
+  return editablePoliciesIn(lastingPolicies(cluster), namespace)
 }
 
 const lastingPolicies = memoize((cluster: Cluster) => withoutTrials(cluster))
