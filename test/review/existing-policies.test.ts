@@ -67,6 +67,14 @@ describe('the open policy of a release that only the cluster has', () => {
     expect(unexplained.map(({ title }) => title)).toEqual(['mill/silo → 203.0.113.9:443'])
   })
 
+  test('stays an item when the user allows the internet for another workload', async () => {
+    const cluster = statedCluster({ ...sketch, calls: [...calls, ['mill/hopper', '203.0.113.9 api.example.org', 443]] })
+    const { items } = await cluster.review('--start', 'mill')
+    const internet = items.flatMap(({ choices }) => choices).find(({ effect }) => effect.kind === 'allow-internet')
+    const after = await cluster.review('--start', 'mill', ...internet.args)
+    expect(openRulesOf(after).map(({ title }) => title)).toEqual(['release mill/pantry has 2 open rules'])
+  })
+
   test('does not hold back the files that must be applied before it goes', async () => {
     const cluster = statedCluster(sketch)
     expect((await cluster.close()).code).toBe(1)

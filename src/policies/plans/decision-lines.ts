@@ -165,7 +165,7 @@ function wideRulesOf(before: Listing, after: ClusterAssessment, chosen: Chosen):
     adds !== undefined &&
     (widening !== undefined ||
       connections.some((need) => sideEffectsOf(viewOf(before.assessment, namespace), need).length > 0))
-  const known = new Set(before.items.map(({ id }) => id))
+  const known = new Set(before.items.flatMap((item) => [item, ...(item.members ?? [])]).map(({ id }) => id))
   const allowed = [...chosen.allow, ...chosen.routine]
   const wide = groupBy(allowed.filter(isWide), ({ namespace }) => namespace)
   return [...wide].flatMap(([namespace, items]) => {
