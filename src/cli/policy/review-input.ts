@@ -61,6 +61,7 @@ export async function openReviewInput(
     charts,
     download,
     values,
+    findsRemedies: true,
     isOwnCluster: isAlone,
     snapshots: snapshotsIn(context.cluster, directory, flags),
     ...(tree ? { meantFor: tree } : objects && readMarks(objects.cluster, namespace)),

@@ -11,6 +11,7 @@ import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import { directions } from '#policies/access/access'
 import { policiesByName } from '#policies/files/deployed-state'
+import { ownerMarkOf } from '#policies/files/policy-fate'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { type PolicyRelease, releaseOfApplied } from '#policies/files/policy-release'
 import { type Need, subjectOf } from '#policies/needs/need'
@@ -128,7 +129,11 @@ export function releaseOfPolicy(
   const name = printRef(object)
   if (parsed.manifests.has(name)) return parsed.releases.get(name)
   const applied = policiesByName(context.cluster).get(name)
-  return applied && releaseOfApplied(applied.meta)
+  const release = applied && releaseOfApplied(applied.meta)
+  if (applied === undefined || release === undefined) return undefined
+  const source = parsed.sources.unread?.find(({ mark }) => mark !== undefined && mark === ownerMarkOf(applied.meta))
+  if (source === undefined) return release
+  return { ...release, deployer: { name: source.name, problem: source.failure?.reason ?? source.blocker ?? null } }
 }
 
 /** Whether the files close a direction for every pod, or a cluster-wide policy that stays does. */

@@ -11,6 +11,8 @@ import type { PolicyRelease } from './policy-release'
 export type Home = {
   readonly directory: string
   readonly kustomization?: string | undefined
+  /** Set if the directory has the templates of a chart. */
+  readonly isInChart?: boolean
   /** Set if Kustomize adds labels to the `matchLabels` of each pod selector. */
   readonly addsLabels?: boolean
   /** The prefix and the suffix that Kustomize adds to each name. */

@@ -1,5 +1,6 @@
 /** Joins the open rules that have one cause: those of one Helm release, and equal ones in several handwritten policies. */
 
+import { distinctValues } from '#base/distinct-values'
 import { joinWithLimit } from '#base/text'
 import { printRelease } from '#policies/files/policy-release'
 import { acceptance, choice } from './choices'
@@ -38,7 +39,11 @@ function joinedItem(members: JoinedItems<RuleOpen>): ListedItem<RuleOpen> {
   }
   if (situation.release !== undefined) {
     const title = `release ${printRelease(situation.release)} has ${members.length} open rules`
-    return { ...common, title, choices: [acceptance] }
+    const releases = members.flatMap((member) => member.situation.release ?? [])
+    const remedies = distinctValues(releases.flatMap((one) => one.remedies ?? []))
+    const withoutRemedy = [...new Set(releases.flatMap((one) => one.withoutRemedy ?? []))]
+    const release = { ...situation.release, ...(situation.release.isRendered && { remedies, withoutRemedy }) }
+    return { ...common, situation: { ...common.situation, release }, title, choices: [acceptance] }
   }
   const subjects = joinWithLimit([...new Set(members.flatMap((member) => member.habit?.subject ?? []))].sort(), 3)
   const replacing = choice('remove', { kind: 'remove-rule', count: members.length, isUsed: true, allowsUsual: true })

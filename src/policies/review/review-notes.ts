@@ -32,6 +32,7 @@ import { dayMicros } from '#policies/record/traffic'
 import { blockedOf } from '#policies/standing/blocked'
 import { failsAlthoughAllowed } from '#policies/standing/contradiction'
 import { auditModeNotes } from './audit-mode-notes'
+import { chartTemplateNote } from './chart-template-note'
 import type { Outcome, ReviewOptions } from './close-namespaces'
 import { idleConnectionNote } from './idle-connection-note'
 import { copyNotes } from './keep-copies-current'
@@ -96,6 +97,7 @@ export function reviewNotes(
     ...oppositeAnswerNotes(assessed),
     ...deletedClients(assessed),
     ...unreadNotes(assessed),
+    ...chartTemplateNote(outcome.edited, assessed),
     ...deniedElsewhere(assessed),
     ...outcome.leftOut.flatMap(({ namespace: own, message }) =>
       own === namespace ? reviewFinding('review.left-out', { message }) : [],

@@ -23,12 +23,11 @@ export function wordItem(item: AnyItem, period: Period | null): ItemBlock {
   const days = item.recorded && period ? markDays(item.recorded, period) : undefined
   const rules = item.rules.length > 0 ? item.rules : (item.newTraffic?.rules ?? [])
   const places: readonly FactLine[] = rules.length === 0 ? [] : [{ label: 'Rule', text: wordPlaces(rules) }]
-  const facts = [
-    ...wordSituation(item.facts[0]).facts,
-    ...wordSharedFacts(item, period, days),
-    ...places,
-    ...wordLock(item.rules),
-  ]
+  const [situation] = item.facts
+  const isOfChart = situation.kind === 'rule-open' && situation.release !== undefined
+  const own = [...wordSituation(situation).facts, ...wordSharedFacts(item, period, days)]
+  // The file of a chart's policy is a template or a HelmRelease, and has no rule that the user could delete.
+  const facts = isOfChart ? withPolicies(own, rules) : [...own, ...places, ...wordLock(item.rules)]
   return {
     kind: 'item',
     ...(item.choices.length > 0 && { id: item.offerId ?? item.id }),
@@ -40,6 +39,13 @@ export function wordItem(item: AnyItem, period: Period | null): ItemBlock {
     ],
     choices: orderedChoices(item).map((choice) => wordChoice(item, choice)),
   }
+}
+
+/** Names the policies, after the lines that say what they admit. */
+function withPolicies(facts: readonly FactLine[], rules: readonly RulePlace[]): readonly FactLine[] {
+  const text = joinWithLimit([...new Set(rules.map(({ policy }) => policy))], 3)
+  const end = facts.findLastIndex(({ label }) => label === 'Why' || label === 'Includes') + 1
+  return facts.toSpliced(end, 0, { label: 'Policy', text })
 }
 
 function wordSharedFacts(

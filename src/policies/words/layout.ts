@@ -38,6 +38,8 @@ export type FactLine = {
   readonly text: string
   readonly days?: string
   readonly command?: string
+  /** The lines of a YAML file, which follow the text and never wrap. */
+  readonly code?: readonly string[]
   /** Set if `command` only allows this pattern. */
   readonly pattern?: string
 }

@@ -13,6 +13,7 @@ import {
   clientsOf,
   followedAnswerOf,
   idOfQuestion,
+  isOfRelease,
   itemsOf,
   onlyItemOf,
   type Question,
@@ -25,6 +26,7 @@ import { orderedChoices, wordChoice, wordItem } from './item-words'
 import { usualCaution } from './lay-out-items'
 import type { FactLine } from './layout'
 import { wordOverriddenAnswers, wordUsualOnlyHere } from './like-words'
+import { wordRelease } from './open-rule-words'
 import { counted, printCount } from './phrases'
 import { isGeneralRisk, type RowWords, wordOtherCalls, wordRow, wordSigns } from './row-words'
 
@@ -128,6 +130,8 @@ function titleOf({ topic, rows }: Question): string {
     case 'shared-peers':
       return `${counted(rows.length, 'rule')} could be shared by every pod`
     case 'open-rules':
+      if (asked.every(isOfRelease))
+        return `${counted(rows.length, 'Helm release')} have ${counted(countOpenRules(asked), 'open rule')}`
       return `${counted(countOpenRules(asked), 'rule')} are open to everyone`
     case 'unseen':
       return `${counted(rows.length, 'event was', 'events were')} not recorded, so ${rows.length === 1 ? 'its' : 'their'} calls may fail`
@@ -159,6 +163,10 @@ function notesOf(question: Question): readonly FactLine[] {
   const items = itemsOf(question)
   if (question.topic === 'usual')
     return [...(items.some(({ recorded }) => recorded) ? [usualCaution] : []), ...wordUsualOnlyHere(items)].map(note)
+  if (question.topic === 'open-rules')
+    return items.flatMap(({ facts: [situation] }) =>
+      situation.kind === 'rule-open' && situation.release !== undefined ? wordRelease(situation.release) : [],
+    )
   if (question.topic === 'each-start')
     return [note('a pod can keep such a connection open, and the record then shows nothing more of it')]
   if (question.topic === 'moving-servers' && items.some(({ choices }) => choices.some(isNetworkChoice)))

@@ -74,7 +74,8 @@ function writeItem({ title, facts, choices }: ItemBlock): string {
     ]),
   ]
   const commands = facts.flatMap(({ command }) => (command === undefined ? [] : codeBlock([command])))
-  return [`**${escapeMarkdown(title)}**`, lines.join('\n'), ...commands].join('\n\n')
+  const files = facts.flatMap(({ code }) => (code === undefined ? [] : fenced('yaml', code)))
+  return [`**${escapeMarkdown(title)}**`, lines.join('\n'), ...files, ...commands].join('\n\n')
 }
 
 function writeTable({ columns, rows, isOptional }: TableBlock, room: number): string {

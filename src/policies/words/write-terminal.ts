@@ -89,14 +89,14 @@ function itemLines({ title, facts, choices }: ItemBlock, style: TerminalStyle): 
 }
 
 function factLines(
-  { label, text, days, command }: FactLine,
+  { label, text, days, command, code = [] }: FactLine,
   continues: boolean,
   style: TerminalStyle,
 ): readonly string[] {
   const start = itemIndent + (continues ? '' : label).padEnd(factLabelWidth)
   return [
     ...printLabeledField(style, days === undefined ? start : `${start}${days}  `, [text]),
-    ...(command === undefined ? [] : [' '.repeat(start.length + 2) + escapeControlCharacters(command)]),
+    ...[command ?? [], code].flat().map((line) => ' '.repeat(start.length + 2) + escapeControlCharacters(line)),
   ]
 }
 

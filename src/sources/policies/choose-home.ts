@@ -92,6 +92,7 @@ export function homeOf(
   return {
     directory: join(path, 'x').slice(0, -1),
     kustomization: slot.kustomization,
+    isInChart: slot.kind === 'chart',
     addsLabels: addsLabels(slot),
     affixes: affixesOf(slot),
   }

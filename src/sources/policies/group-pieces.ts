@@ -8,6 +8,7 @@ import { generatesDeployers } from '#objects/manifests/deployer-kinds'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
 import { inNamespace, isClusterWide, isNetworkPolicy, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import type { ChartRemedy } from '#policies/files/policy-release'
 import { join, relative, resolve } from '#system/paths'
 import { pathIn } from '../path-spelling'
 import { isWithin } from '../repository/boundary'
@@ -46,6 +47,8 @@ export type GroupedRepository = Traced & {
   readonly applied: Cluster
   /** Set if `applied` has the repository's own manifests, and so shows where those without a namespace go. */
   readonly isOwnCluster?: boolean
+  /** The value that turns off each policy of a chart that was examined, or null if none does. */
+  readonly remedies?: ReadonlyMap<RawObject, ChartRemedy | null>
   /** The repository before a change or an edit. */
   readonly base?: GroupedRepository | undefined
 }

@@ -42,6 +42,7 @@ import { withoutImageEdits } from './image-edits'
 import { lineageOf } from './lineage'
 import type { Tree } from './pair-trees'
 import { proveEdits, refusal } from './prove-edits'
+import { findRemedies } from './remedies/find-remedies'
 import { renderNamespace } from './render-namespace'
 import { isFile, type Piece, type TraceOptions, tracePolicies } from './trace-policies'
 import { writeEdits } from './write-edits'
@@ -88,6 +89,8 @@ export type OpenOptions = ReadOptions &
     readonly baseSettings?: BaseSettings | undefined
     /** Set for both sides of a change, if the cluster replaces some of their units. */
     readonly settled?: SettledUnits | undefined
+    /** Also renders each chart with an open policy again, to find the value that turns that policy off. */
+    readonly findsRemedies?: boolean
   }
 
 type OpenedRepository = {
@@ -115,7 +118,7 @@ export async function openPolicies(
   if (given === '-') throw badArgument('DIR cannot be standard input; save the manifests in a directory, and name that')
   await rejectUnreachable(given)
   if (isFile(given)) throw badArgument(`${given} is a file; specify the directory of the policies`)
-  const opened = await readDirectory(given, options)
+  const opened = await readDirectory(given, options, only)
   // As with kubectl, manifests without a namespace go to `default`.
   const usual = only ?? (options.isOwnCluster && options.marks?.has('default') ? 'default' : undefined)
   const renderings = new Map<string, ReturnType<typeof renderNamespace>>()
@@ -157,7 +160,7 @@ export async function openPolicies(
   }
 }
 
-async function readDirectory(given: string, all: OpenOptions): Promise<OpenedRepository> {
+async function readDirectory(given: string, all: OpenOptions, only: string | undefined): Promise<OpenedRepository> {
   const {
     meantFor,
     isOwnCluster = false,
@@ -171,6 +174,7 @@ async function readDirectory(given: string, all: OpenOptions): Promise<OpenedRep
     parse = createPolicyParser(),
     rootName,
     settled,
+    findsRemedies,
     ...wanted
   } = all
   const top = tree?.root ?? (await findRoot(given))
@@ -206,8 +210,9 @@ async function readDirectory(given: string, all: OpenOptions): Promise<OpenedRep
     rejectChangedState(state, await readDirectoryState(directory, isRead), texts)
   const surroundings = { root, directory, marks, applied, isOwnCluster, base, listedPaths: settings.paths }
   const traced = withoutImageEdits(await tracePolicies(root, options), surroundings)
-  const repository = groupPieces(withoutPruned(traced, root, base), surroundings)
+  const grouped = groupPieces(withoutPruned(traced, root, base), surroundings)
   const isBase = tree !== undefined && base === undefined
+  const repository = findsRemedies && !isBase ? { ...grouped, remedies: await findRemedies(grouped, only) } : grouped
   const plain = await readPolicyFiles(given, mayRead, isSkipped, isBase, readBytes).then(
     (files) => {
       const kept = [...files].filter(([key]) => !isSkipped(join(directory, key)))

@@ -9,7 +9,6 @@ import { memoize } from '#base/memoize'
 import { hookPhaseOf } from '#policies/files/deployed-state'
 import { doubtExtension } from '#policies/files/doubt-extension'
 import { contentOf, inNamespace, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
-import type { PolicyRelease } from '#policies/files/policy-release'
 import {
   type DeployerState,
   isRenderedAsWritten,
@@ -48,6 +47,7 @@ import { keyOfPiece } from './lineage'
 import { listHidden } from './list-hidden'
 import { listUnread, listUnreadClusterWide, sourceOfFailure } from './list-unread'
 import { describeVariable, type FailedSource, listUnrendered } from './list-unrendered'
+import { releaseOfRendered } from './remedies/find-remedies'
 import { ownDirectoryOf, type Piece, type Slot, type TracedPolicy } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
@@ -160,7 +160,9 @@ function renderPieces(
   const slots = fittingSlots(repository, contents, scope).filter((one) => !sharerOf(one.kustomization ?? one.directory))
   const { slot, home, pieces: withHome } = choosePlace(repository, { cluster, slots, contents }, scope)
   const files = new Map<string, string>()
-  for (const path of [...policies.map(({ object }) => object.origin.file), slot.kustomization ?? []].flat()) {
+  // A policy that loses its last rule is deleted, and so taken out of the kustomization that lists it.
+  const listing = ours.flatMap((policy) => (policy.lock === undefined && policy.slot?.kustomization) || [])
+  for (const path of [...policies.map(({ object }) => object.origin.file), slot.kustomization ?? [], listing].flat()) {
     const text = repository.textOf(path)
     if (text !== undefined) files.set(path, text)
   }
@@ -234,7 +236,7 @@ function collectPolicies(
           ...traced,
           object: inNamespace(object, namespaceOf(object) ?? ''),
           lock,
-          release: releaseOf(piece, traced, namespace),
+          release: releaseOfRendered(repository, piece, traced, namespace),
           piece,
           sourceKeys: [relative(repository.root, object.origin.file), keyOfPiece(repository.root, piece)],
           isPrunable: prunes(piece),
@@ -244,17 +246,6 @@ function collectPolicies(
       }
     }
   return { policies: [...policies.values()], doubts }
-}
-
-function releaseOf(
-  { by, installed }: Piece,
-  { source, slot }: TracedPolicy,
-  namespace: string,
-): PolicyRelease | undefined {
-  const name = by?.release?.name ?? installed?.name
-  if (name === undefined || source !== undefined || (slot?.kind !== 'chart' && by?.chart === undefined))
-    return undefined
-  return { name, namespace: by?.namespace ?? installed?.namespace ?? namespace, isRendered: true }
 }
 
 function doubtPlainFile({ object, slot, piece }: LocatedPolicy, { namespace }: NamespaceScope): string | undefined {

@@ -28,6 +28,7 @@ import { inspectUnrendered, needsDownload } from '../repository/inspect-unrender
 import { type BaseSettings, openRepository } from '../repository/open-repository'
 import { intendedPathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
+import type { RenderedChart } from '../repository/rendered-chart'
 import { readSettings } from '../repository/settings'
 import type { SettledUnits } from '../repository/settled-units'
 import { readTemplateFiles, type TemplateFile } from '../repository/template-files'
@@ -58,6 +59,7 @@ export type Piece = Pick<Delivery, 'entry' | 'by' | 'definedIn'> & {
   readonly slots: readonly Slot[]
   readonly objects: readonly RawObject[]
   readonly policies: readonly TracedPolicy[]
+  readonly charts: readonly RenderedChart[]
   readonly failures: readonly {
     readonly reason: string
     readonly file?: string | undefined
@@ -237,6 +239,7 @@ function pieceOf(
     slots,
     objects,
     policies: trace(objects, slots, tracer.textOf, tracer.parse),
+    charts: units.flatMap(({ charts = [] }) => charts),
     failures: [...unrendered, ...unreadable],
     omitted: units.flatMap(({ omitted = [] }) => omitted),
     isSample: units.some(({ undeployed, values }) => undeployed === 'all' && values !== undefined),
@@ -280,6 +283,7 @@ export function ownPieceOf(root: string, namespace: string, objects: readonly Ra
     slots: [slot],
     objects,
     policies,
+    charts: [],
     failures: [],
     omitted: [],
     isSample: false,

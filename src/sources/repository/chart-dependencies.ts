@@ -1,4 +1,5 @@
 /** Renders a chart from a copy that has its local and pulled dependencies. */
+
 import { existsSync } from 'node:fs'
 import { cp, mkdir, readdir, realpath, writeFile } from 'node:fs/promises'
 import { errorCodeOf, errorMessageOf } from '#base/failure'
@@ -16,10 +17,9 @@ import type { Boundary } from './boundary'
 import { chartMarker, type MissingInput } from './missing-inputs'
 import { readDocuments } from './read-kustomizations'
 import type { RemoteInputs } from './remote-inputs'
+import type { ChartAddition } from './rendered-chart'
 import { listAt, type RemoteChart } from './targets'
 
-/** A file or directory to add to the copy of a chart. `to` is relative to that copy. */
-export type ChartAddition = { readonly to: string } & ({ readonly from: string } | { readonly text: string })
 type Dependencies = { readonly additions: readonly ChartAddition[]; readonly missing: readonly MissingInput[] }
 type Finder = { readonly boundary: Boundary; readonly remote: RemoteInputs }
 

@@ -50,6 +50,7 @@ export function combineUnits(parts: readonly Unit[], name: string): readonly Uni
     name,
     text,
     releases: joined.flatMap(({ releases = [] }) => releases),
+    charts: joined.flatMap(({ charts = [] }) => charts),
     omitted: joined.flatMap(({ omitted = [] }) => omitted),
     templates: joined.flatMap(({ templates = [] }) => templates),
     templateGaps: joined.flatMap(({ templateGaps = [] }) => templateGaps),

@@ -21,6 +21,7 @@ import {
   readDocuments,
   readKustomizations,
 } from './read-kustomizations'
+import type { RenderedChart } from './rendered-chart'
 import type { GitOpsTarget } from './targets'
 
 /** `file` is a kustomization or a Chart.yaml. `isIncomplete` is set if it needs a download or an absent generator file. */
@@ -34,6 +35,8 @@ export type Unit = {
   readonly sources?: number
   /** The Helm releases that were rendered for the unit. */
   readonly releases?: readonly string[]
+  /** The charts whose objects it has. */
+  readonly charts?: readonly RenderedChart[]
   /** The parts that were left out, such as a remote base or a chart dependency. */
   readonly omitted?: readonly SkippedUnit[]
   /** The objects and files that are templates, and the optional files of a chart. */

@@ -50,7 +50,12 @@ export async function inflateChart(entry: ChartEntry, renderer: Renderer): Promi
       kubeVersion: textAt(chart, 'kubeVersion'),
     },
   })
-  return 'text' in part ? part : { ...input, failure: part.reason }
+  if (!('text' in part)) return { ...input, failure: part.reason }
+  const lastFile = additional.at(-1) ?? (chart.valuesInline === undefined ? main : undefined)
+  const valuesPlace = lastFile
+    ? { file: pathIn(boundary.directory, lastFile), field: null }
+    : { file, field: `valuesInline of the chart ${name}` }
+  return { ...part, charts: (part.charts ?? []).map((one) => ({ ...one, valuesPlace })) }
 }
 
 async function readValues(path: string, { layout }: Renderer): Promise<string | undefined> {

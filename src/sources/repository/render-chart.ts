@@ -4,6 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { errorMessageOf, Failure, undefinedOnError } from '#base/failure'
 import { joinWithLimit } from '#base/text'
 import type { ParsedText } from '#objects/manifests/parse-text'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import { absolutePathOf, basename, dirname, listRecursively } from '#system/paths'
 import { isFile } from '../optional-files'
 import { pathIn } from '../path-spelling'
@@ -20,6 +21,7 @@ import { chartMarker, skipForMissing } from './missing-inputs'
 import { networkValues } from './network-values'
 import type { ManifestReader } from './read-manifest'
 import type { RemoteInputs } from './remote-inputs'
+import type { ChartAddition, RenderedChart } from './rendered-chart'
 import { isInTemplateDirectory } from './should-build'
 import { type GitOpsTarget, type RemoteChart, valueAtPath } from './targets'
 
@@ -94,16 +96,14 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
   const assumptions = [...(target?.assumptions ?? [])]
   // A chart can require values that only its users have.
   const hasAllValues = target !== undefined && assumptions.length === 0
+  // The last attempt is the one that succeeds.
+  let options: HelmReleaseOptions = { ...given, valueFiles, apiVersions }
   const render = async (root: string): Promise<ParsedText> => {
     const renderWith = (placeholders: readonly string[]) =>
-      withEmptySections((empty) =>
-        renderWithValues(root, namespace, {
-          ...given,
-          valueFiles,
-          apiVersions,
-          baseValues: [...empty, ...placeholders, ...(target?.release?.baseValues ?? [])],
-        }),
-      )
+      withEmptySections((empty) => {
+        options = { ...options, baseValues: [...empty, ...placeholders, ...(target?.release?.baseValues ?? [])] }
+        return renderWithValues(root, namespace, options)
+      })
     const rendered =
       hasAllValues || isArchive
         ? { ...(await renderWith([])), credentials: [] }
@@ -115,9 +115,11 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
   }
   const replaced = target?.release?.replacesDefaults && valueFiles.length > 0 ? [{ to: 'values.yaml', text: '' }] : []
   const changes = [...additions, ...replaced]
-  const unit = { name, releases: [name], assumptions }
+  const bare = { name, releases: [name], assumptions }
   try {
     const text = await (isArchive ? render(file) : renderCopyOfChart(file, changes, render))
+    const rendered = renderedChart({ file, additions: changes, namespace, options }, text.value)
+    const unit = { ...bare, charts: [{ ...rendered, release: { name: given.name, namespace: target?.namespace } }] }
     const markers = text.value.filter(({ kind }) => kind === chartMarker('', '').kind)
     const enabled = missing.filter((one) =>
       markers.some(({ value }) => valueAtPath(value, 'metadata', 'name') === one.name),
@@ -138,7 +140,7 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
     const omitted = [{ ...skipForMissing(`part of ${name}`, 'it depends on', enabled), digest, values: unreadValues() }]
     return { ...unit, text: own, omitted: [...omitted, ...lacking] }
   } catch (error) {
-    if (error instanceof EmptyRenderFailure) return { ...unit, text: { value: [], findings: [] } }
+    if (error instanceof EmptyRenderFailure) return { ...bare, text: { value: [], findings: [] } }
     if (!(error instanceof Failure)) throw error
     const reason = error instanceof RenderFailure ? error.summary : error.message
     const kind = error instanceof RenderFailure && !isInTemplateDirectory(name) ? error.kind : undefined
@@ -147,6 +149,38 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
     if (missing.length === 0 || isBroken) return skip({ name, reason, releases: 1, ...(isBroken && { isBroken }) })
     const skipped = skipForMissing(name, 'it depends on', missing)
     return skip({ ...skipped, reason: `${skipped.reason}; without that, ${reason}`, releases: 1 })
+  }
+}
+
+type HelmRun = {
+  readonly file: string
+  readonly additions: readonly ChartAddition[]
+  readonly namespace: string | undefined
+  readonly options: HelmReleaseOptions
+}
+
+function renderedChart(
+  { file, additions, namespace, options }: HelmRun,
+  objects: readonly RawObject[],
+): Omit<RenderedChart, 'release'> {
+  const isArchive = file.endsWith('.tgz')
+  const inline = [...(options.baseValues ?? []), options.values]
+  return {
+    path: isArchive ? file : dirname(file),
+    additions,
+    objects,
+    readValues: async () => [...(await Promise.all(options.valueFiles.map(readValues))).map(String), ...inline],
+    async renderWith(values) {
+      const render = (root: string): Promise<ParsedText> =>
+        renderWithValues(root, namespace, { ...options, baseValues: inline, values })
+      try {
+        return (await (isArchive ? render(file) : renderCopyOfChart(file, additions, render))).value
+      } catch (error) {
+        if (error instanceof EmptyRenderFailure) return []
+        if (error instanceof Failure) return undefined
+        throw error
+      }
+    },
   }
 }
 

@@ -144,6 +144,7 @@ async function renderInParts(
         ),
       })),
     releases: supplied.flatMap(([, { releases = [] }]) => releases),
+    charts: supplied.flatMap(([entry, { charts = [] }]) => ('chart' in entry ? charts : [])),
     omitted: [
       ...(gap ? [{ ...gap, name: `part of ${name}`, digest }] : []),
       ...supplied.flatMap(([, { omitted = [] }]) => omitted),

@@ -14,7 +14,7 @@ export function FactList({ facts, strip, editPattern }: FactListProps): ReactNod
   const lines = facts.map((fact, position) => ({ ...fact, position }))
   return (
     <dl className="fact-list">
-      {lines.map(({ label, text, days, command, pattern, position }) => {
+      {lines.map(({ label, text, days, command, code, pattern, position }) => {
         const previous = facts[position - 1]
         return (
           <Fragment key={position}>
@@ -30,6 +30,7 @@ export function FactList({ facts, strip, editPattern }: FactListProps): ReactNod
               ) : (
                 command !== undefined && <CommandLine command={command} />
               )}
+              {code !== undefined && <pre className="mono">{code.join('\n')}</pre>}
             </dd>
           </Fragment>
         )

@@ -11,6 +11,7 @@ import { rowOf } from './propose-answers'
 import {
   followedAnswerOf,
   isAboutNewTraffic,
+  isOfRelease,
   itemsOf,
   type Question,
   type QuestionItem,
@@ -57,8 +58,9 @@ export function listQuestions(outcome: Outcome, reports: readonly NamespaceRepor
     })
 }
 
-/** New traffic is optional, and still comes right after what is broken. */
+/** New traffic is optional, and still comes right after what is broken. A chart's policy can go only after all other answers. */
 function placeOf(table: Table): number {
+  if (table.topic === 'open-rules' && itemsOf(table).every(isOfRelease)) return topics.indexOf('usual') + 0.5
   return table.topic === 'optional' && isAboutNewTraffic(table)
     ? topics.indexOf('guarantee') + 0.5
     : topics.indexOf(table.topic)
@@ -130,6 +132,7 @@ function ownTopicOf([item, second]: RowItems): Topic {
   if (code === 'connection-waiting') return 'overdue'
   if (code === 'workload-replaced') return 'single'
   if (section === 'suspicious' || isDoubtedByOtherCluster(item)) return 'unexplained'
+  if (isOfRelease(item)) return 'open-rules'
   // An item that only a person can decide is not hidden in a table.
   if (rowOf([item]).proposed === null) return 'single'
   if (kind !== 'denied') return kind === 'unseen' ? 'unseen' : code === 'rule-open' ? 'open-rules' : 'single'
@@ -169,6 +172,11 @@ const rowKeys: Partial<Record<Topic, (item: QuestionItem) => string>> = {
 function tablesOf(topic: Topic, units: readonly RowItems[]): readonly Table[] {
   if (askedOneByOne.includes(topic)) return units.map((unit) => ({ topic, rows: [rowOf(unit)] }))
   if (topic === 'like') return [{ topic, rows: units.map((unit) => rowOf(unit)).sort(compareProposals) }]
+  if (topic === 'open-rules')
+    return [...groupBy(units, ([item]) => isOfRelease(item)).values()].map((same) => ({
+      topic,
+      rows: same.map((unit) => rowOf(unit)),
+    }))
   const keyOfRow = rowKeys[topic]
   const joined = keyOfRow === undefined ? units : [...groupBy(units.flat(), keyOfRow).values()]
   return [{ topic, rows: joined.map((unit) => rowOf(unit)) }]

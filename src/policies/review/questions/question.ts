@@ -97,6 +97,11 @@ export function isAboutNewTraffic(question: Pick<Question, 'rows'>): boolean {
   return itemsOf(question).some(({ newTraffic }) => newTraffic !== undefined)
 }
 
+/** True for the open rules of a Helm release. No answer removes them, so they do not share a table with handwritten ones. */
+export function isOfRelease({ facts: [situation] }: QuestionItem): boolean {
+  return situation.kind === 'rule-open' && situation.release !== undefined
+}
+
 /** Returns the answer of the cluster of `--like`, if the item's suggested choice follows from it. */
 export function followedAnswerOf({ facts: [, ...facts] }: QuestionItem): OtherClusterFact | undefined {
   return facts.filter((fact) => fact.kind === 'other-cluster').find(({ isProposed }) => isProposed)
