@@ -51,7 +51,7 @@ try {
   })
   await withServer(['demo', '--size', 'large'], async (url) => {
     await page.goto(`${url}/map`)
-    await takePicture('large-map', '.map .card', '[aria-label=Incidents] :text("Stopped")', '.bars button')
+    await takePicture('large-map', '.map .card', '[aria-label=Incidents] :text("2 more")', '.bars button')
   })
   await withServer(['demo'], async (url) => {
     await review(url)

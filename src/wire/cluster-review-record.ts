@@ -50,6 +50,14 @@ export const ClusterReviewRequest = Type.Object(
   { additionalProperties: false, description: 'A server with a checkout ignores directory and files' },
 )
 
+const action = enumSchema(['allow', 'block', 'remove'], 'What to do with the connection')
+
+const connectionFields = {
+  client: Type.String(),
+  server: Type.String(),
+  ports: Type.String({ description: 'As in a pattern. Empty for every port.' }),
+}
+
 const savedAnswers = Type.Array(
   Type.Object({
     ...Decision.properties,
@@ -57,6 +65,7 @@ const savedAnswers = Type.Array(
     title: Type.String(),
     text: Type.String(),
     step: Type.Optional(Type.String()),
+    change: Type.Optional(Type.Object({ ...connectionFields, action })),
     savedAt: Type.Optional(nullableText('Null if the time is unknown')),
     scope: Type.Optional(Type.String()),
   }),
@@ -163,6 +172,17 @@ const Card = Type.Object({
   rows: Type.Array(Type.Object(rowFields)),
   moreRows: Type.Integer({ description: 'The number of rows that only listsUsual lists' }),
   answers,
+  violation: Type.Union([
+    Type.Object({
+      guarantee: Type.String(),
+      connection: Type.Object(connectionFields, { description: 'A forbidden connection that the files allow' }),
+      canExcept: Type.Boolean({ description: 'False if an exception for it would leave nothing of the guarantee' }),
+      hasRules: Type.Boolean({ description: 'False if it passes only because both ends are open' }),
+      openNamespaces: texts,
+      places: texts,
+    }),
+    Type.Null(),
+  ]),
   calendar: dates,
   days: dates,
   client: Type.Union([Type.Object({ workload: Type.String(), releases: dates }), Type.Null()]),
@@ -239,6 +259,10 @@ const Screen = Type.Object({
     others: Type.String(),
   }),
   workloads: texts,
+  workloadChoices: Type.Array(Type.Object({ key: Type.String(), name: Type.String(), ports: texts }), {
+    description: 'The workloads with their short names, and the ports on which they are known to listen',
+  }),
+  hasAccessLines: Type.Boolean({ description: 'Whether the access files have any decision' }),
   changedFiles: Type.Integer(),
   writeProblem: Type.Optional(Type.String({ description: 'Why the files of a checkout cannot be written' })),
 })
@@ -267,6 +291,33 @@ export const ReviewFilesRecord = Type.Object({
   archive: Type.Optional(Type.String({ description: 'The whole directory, as a tar.gz file in base64' })),
 })
 
+const accessRow = Type.Object({
+  state: Type.String({ description: 'allowed, uncertain, waiting, blocked or undecided' }),
+  peer: Type.String(),
+  workload: nullableText('Null unless the peer is a workload'),
+  ports: Type.String(),
+  why: texts,
+  lastUse: Type.String(),
+  traffic: Type.String(),
+  rules: Type.Array(
+    Type.Object({
+      direction: Type.String(),
+      policy: Type.String(),
+      name: Type.String(),
+      path: Type.String(),
+      file: Type.Optional(Type.String()),
+      line: Type.Optional(Type.Integer()),
+      text: Type.String(),
+      owner: nullableText('Who maintains its policy. Null for Portolan.'),
+      isEditable: Type.Boolean(),
+      source: Type.Array(Type.String(), { description: 'Its lines in the file' }),
+    }),
+  ),
+  connection: Type.Union([Type.Object(connectionFields), Type.Null()]),
+  ids: Type.Array(Type.String(), { description: 'The recorded or declared connections that make it up' }),
+  actions: Type.Array(Type.String(), { description: 'allow, block or remove' }),
+})
+
 const accessSide = Type.Object({
   summary: Type.String(),
   edges: Type.Array(
@@ -282,9 +333,29 @@ const accessSide = Type.Object({
     }),
   ),
   more: Type.Integer({ description: 'The number of peers that are left out' }),
+  rows: Type.Array(accessRow, { description: 'The direct connections, also those that are blocked or have no rule' }),
+  morePeers: Type.Integer({ description: 'The number of direct peers without a row' }),
 })
 
-export const AccessRecord = Type.Object({ title: Type.String(), callers: accessSide, servers: accessSide })
+export const AccessRecord = Type.Object({
+  title: Type.String(),
+  workload: Type.String({ description: 'NAMESPACE/KIND/NAME' }),
+  team: Type.String(),
+  callers: accessSide,
+  servers: accessSide,
+})
+
+export const changeParameters = {
+  action,
+  pattern: Type.String({ maxLength: 2000, description: 'The connection that the last round is about' }),
+}
+
+export const ChangePreviewRecord = Type.Object({
+  traffic: Type.Array(Type.String(), { description: 'Whether recorded traffic has used the connection' }),
+  refusal: nullableText('Why the change cannot be made'),
+  others: Type.Array(Type.String(), { description: 'The other connections that gain or lose access' }),
+  warnings: texts,
+})
 
 export const WrittenFiles = Type.Object({ written: texts })
 

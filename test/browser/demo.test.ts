@@ -73,6 +73,7 @@ test('six answers lead from Overview to the intruder failing, and the archive ha
     /Never marketing\/blog.*holds for direct connections/s,
   )
   await button(page, 'Now').click()
+  await button(page.getByRole('list', { name: 'Servers' }), /^Show/).click()
   await textOf(page.getByRole('list', { name: 'Servers' })).toMatch(/internet.*billing\/ledger/s)
   const internet = textOf(page.getByRole('list', { name: 'Servers' }).getByRole('button', { name: /^internet/ }))
   await page.getByLabel('Time range').selectOption('-14d')
@@ -95,7 +96,7 @@ test('six answers lead from Overview to the intruder failing, and the archive ha
     .getByRole('button', { name: /Delete the rule/ })
     .click()
   await textOf(summary(page)).toMatch(/^READY/)
-  const changed = page.getByRole('region', { name: /^Changed files/ })
+  const changed = page.getByRole('region', { name: /changed files/i })
   await changed.getByText('policies/own.yaml', { exact: true }).click()
   await textOf(changed).toMatch(/# <img src=x>.*^- +- ports/ms)
 })
@@ -166,6 +167,7 @@ test('a user finds the callers of the database, sees the recycled IP, and learns
 test('Build policy drafts a policy, and the rule list, YAML and denied flows update after each edit', async () => {
   const { page } = await open(map(), { permissions: ['clipboard-read', 'clipboard-write'] })
   await button(page, /^shop\/db,/).click()
+  await link(details(page), 'Access').click()
   await link(page, 'Build policy').click()
   await textOf(impact(page)).toMatch(/no rule for 10\.244\.1\.31 .*analytics\/report/s)
   expect(await impact(page).textContent()).not.toContain('allows traffic that was dropped')

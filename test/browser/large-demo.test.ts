@@ -14,6 +14,7 @@ afterAll(async () => expect(await demo.stop()).toBe(0))
 test('the first page shows all five incidents, current failures first', async () => {
   const { page } = await open(`${demo.url}/map`)
   const incidents = textOf(page.getByRole('region', { name: 'Incidents' }))
+  await button(page, '2 more').click()
   await incidents.toMatch(
     /((Intermittent|Failing now|Blocked now).*){2}New.*paste.unknown.example.*Stopped.*shipping-worker.*Failed earlier.*cart-api/s,
   )

@@ -13,7 +13,7 @@ import { readTree } from '../support/read-tree'
 import { runWords } from '../support/run-words'
 import { answer, answerAll, item, rows, runCommands, summary } from './review-steps'
 import { company, intruders, thiefNamespace as own, theft } from './small-company'
-import { allViolations, button, details, link, test, textOf, withBrowser } from './steps'
+import { allViolations, button, link, test, textOf, withBrowser } from './steps'
 
 const open = withBrowser()
 const root = mkdtempSync(join(tmpdir(), 'portolan-web-'))
@@ -354,17 +354,16 @@ test('a decision survives a reload and can be undone, and a refused one returns 
   await progress(page).toMatch(/^1 answered/)
   await page.keyboard.press('u')
 
-  await page.keyboard.press('p')
+  await button(page, 'State a guarantee').click()
   await page.keyboard.type(`${own}/work`)
   await page.keyboard.press('ArrowDown')
   await page.keyboard.press('Enter')
   await page.getByRole('combobox', { name: 'Server' }).fill(theft.server)
   await page.keyboard.press('Tab')
-  await button(page, 'State a guarantee').click()
-  await page.getByRole('textbox', { name: 'Ports' }).fill('0')
+  await page.getByRole('combobox', { name: 'Ports' }).fill('0')
   await button(page, 'Guarantee').click()
   await textOf(page.getByRole('dialog').locator('.notice')).toContain('port')
-  await page.getByRole('textbox', { name: 'Ports' }).fill('')
+  await page.getByRole('combobox', { name: 'Ports' }).fill('')
   await button(page, 'Guarantee').click()
   await page.getByLabel('Search the questions').fill(`${theft.client} → ${theft.server}`)
   await item(page).locator('.choice[data-verb=a]').click()
@@ -377,11 +376,10 @@ test('a decision survives a reload and can be undone, and a refused one returns 
 test('a guarantee takes an exception, which is kept after a reload', async () => {
   const { page } = await open((await serve(newDirectory(), '-n', own)).review)
   await item(page).waitFor()
-  await page.keyboard.press('p')
+  await button(page, 'State a guarantee').click()
   await page.getByRole('combobox', { name: 'Client' }).fill(`${own}/*`)
   await page.getByRole('combobox', { name: 'Server' }).fill(theft.server)
   await page.keyboard.press('Tab')
-  await button(page, 'State a guarantee').click()
   await page.getByLabel('Exceptions').fill(theft.client)
   await button(page, 'Guarantee').click()
   await textOf(page.getByRole('dialog').locator('.notice')).toContain('The exception')
@@ -494,7 +492,7 @@ test.each([
     await page.goto(`${url.origin}/review?item=usual`)
     await button(rows(page).first(), 'Allow').click()
     await examine('.row-table')
-    await button(page, /^Pattern/).click()
+    await button(page, /^Allow a connection/).click()
     await page.keyboard.type(own)
     await examine('[role=option]')
     await page.keyboard.press('Escape')
@@ -512,9 +510,16 @@ test.each([
     await page.goto(`${url.origin}/access?workload=${own}/StatefulSet/postgres&hops=2`)
     await examine(`[aria-label="Through ${own}/api"]`)
     await page.getByRole('button', { name: new RegExp(`^${own}/api`) }).click()
-    await textOf(details(page)).toMatch(
-      /Last use\s+20\d\d-.*Ingress\s+spec\.ingress\[\d\] of NetworkPolicy \w+\/postgres/s,
-    )
-    await examine('.panel')
+    const selected = page.locator('tr[aria-current]')
+    await textOf(selected).toMatch(new RegExp(`^${own}/api\\s+TCP 5432.*20\\d\\d-`, 's'))
+    await button(selected, /^\d rules? of/).click()
+    await textOf(page.getByRole('dialog')).toMatch(/spec\.ingress\[\d\] of NetworkPolicy \w+\/postgres.*- from:/s)
+    await examine('.rule-source')
+    await page.keyboard.press('Escape')
+    await button(selected, /^Remove/).click()
+    await examine('.change-effects dl')
+    await page.keyboard.press('Escape')
+    await link(page, 'Map').click()
+    await examine('.canvas :is(.card, table)')
   },
 )

@@ -41,6 +41,7 @@ test('the map of what policy allows follows changes to the files', async () => {
   await button(page, /web to .*db:/).click()
   await textOf(details(page)).toContain('Ingress: NetworkPolicy shop/db-access spec.ingress[')
   await button(page, /^shop\/db,/).press('Enter')
+  await link(details(page), 'Access').click()
   await link(page, 'Build policy').click()
   await textOf(page.getByRole('region', { name: 'Rules' })).toMatch(/app=catalog.*declared by DATABASE_URL/s)
   await button(page, 'Remove ingress rule app=catalog').click()
@@ -55,10 +56,13 @@ test('the map of what policy allows follows changes to the files', async () => {
   await link(page, 'Change them in Review').click()
   const title = 'ingress-nginx/controller → shop/web:8443'
   await page.getByLabel('Search the questions').fill(title)
-  await page.getByRole('button', { name: /^Allow a/ }).click()
+  await page
+    .getByRole('article', { name: 'Question' })
+    .getByRole('button', { name: /^Allow a/ })
+    .click()
   await button(page, 'Summary').click()
   await page.getByText(/ingress-nginx\.controller.*yaml$/).click()
-  await textOf(page.getByRole('region', { name: /^Changed files/ })).toMatch(/app: web.*port: 8443/s)
+  await textOf(page.getByRole('region', { name: /changed files/i })).toMatch(/app: web.*port: 8443/s)
   await link(page, 'Traffic').click()
   await button(page, 'Allowed').click()
   rmSync(join(directory, 'policies.yaml'))

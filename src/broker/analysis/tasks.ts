@@ -17,6 +17,7 @@ import { reviewPolicy } from '#query/builder/review-policy'
 import { queryAllowRule } from '#query/dependency/allow-rule'
 import { describeProblems } from '#query/dependency/describe-problem'
 import { describeAnswers } from '#query/dependency/explain-dependency'
+import type { ChangeQuestion } from '#query/inbox/access/preview-change'
 import type { AccessQuestion } from '#query/inbox/describe-access'
 import type { Session } from '#query/inbox/prove-session'
 import { accessChanges } from '#query/map/access-change'
@@ -118,6 +119,12 @@ export const tasks = {
     question: AccessQuestion,
     given?: ClusterRecord,
   ) => findInbox(context, id, upload, given)?.access(session, question),
+  inboxPreview: (
+    { context }: TaskInput,
+    { id, upload, session }: InboxRequest,
+    question: ChangeQuestion,
+    given?: ClusterRecord,
+  ) => findInbox(context, id, upload, given)?.preview(session, question),
   screenFlows: ({ context }: TaskInput, ...rest: AfterFirst<typeof screenFlows>) => screenFlows(context, ...rest),
   appliedReview: ({ context }: TaskInput, ...rest: AfterFirst<typeof reviewApplied>) => reviewApplied(context, ...rest),
   redactedObjects: ({ raw }: TaskInput) => redactObjects(raw),

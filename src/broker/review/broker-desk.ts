@@ -70,6 +70,11 @@ export function openBrokerDesk(backend: UiBackend): ReviewDesk {
       const asked = { id: read.id, upload: uploadOf(request), session: sessionOf(request) }
       return ask(read, (given) => backend.analyze(backend.current(), 'inboxAccess', asked, question, given))
     },
+    preview(request, question) {
+      const read = readRecord(request)
+      const asked = { id: read.id, upload: uploadOf(request), session: sessionOf(request) }
+      return ask(read, (given) => backend.analyze(backend.current(), 'inboxPreview', asked, question, given))
+    },
   }
 }
 

@@ -9,6 +9,7 @@ import type { ClusterReview } from '#policies/review/review-cluster'
 import { summarizeReview } from '#policies/review/summarize-review'
 import { layOutAuditReport } from '#policies/words/lay-out-audit'
 import { writeMarkdown } from '#policies/words/write-markdown'
+import { type ChangePreview, type ChangeQuestion, previewChange } from '#query/inbox/access/preview-change'
 import { type AccessQuestion, describeAccess, type OpenAccess } from '#query/inbox/describe-access'
 import { describeScreen, type ReviewScreen } from '#query/inbox/describe-screen'
 import {
@@ -59,6 +60,8 @@ export type Inbox = {
   readonly screen: (session: Session, listsUsual: boolean) => ScreenResult
   readonly files: (request: InboxFilesRequest) => ReviewFiles
   readonly access: (session: Session, question: AccessQuestion) => OpenAccess
+  /** The last round of the session makes the change. */
+  readonly preview: (session: Session, question: ChangeQuestion) => ChangePreview
   readonly review: (session: Session) => ClusterReview
   readonly changedPaths: (session: Session) => readonly string[]
 }
@@ -106,6 +109,11 @@ export function openInbox(sources: InboxSources): Inbox {
       }
     },
     access: (session, question) => describeAccess(requireProof(session).review.outcome.assessment, question),
+    preview(session, question) {
+      const before = requireProof({ ...session, rounds: session.rounds.slice(0, -1) })
+      const after = prove(session)
+      return previewChange(before.review, 'message' in after ? after.message : after.reviews[0], question)
+    },
     review: (session) => requireProof(session).review,
     changedPaths: (session) => describe(requireProof(session)).changes.map(({ path }) => path),
   }

@@ -1,5 +1,6 @@
 /** What the routes of the cluster's review need from a broker, or from `policy review --web`. */
 
+import type { ChangePreview, ChangeQuestion } from '#query/inbox/access/preview-change'
 import type { AccessQuestion, OpenAccess } from '#query/inbox/describe-access'
 import type { ClusterReviewRequest } from '#wire/cluster-review-record'
 import type { ReviewFiles, ScreenResult } from './open-inbox'
@@ -10,6 +11,7 @@ export type ReviewDesk = {
   /** `archive` has the whole directory as a tar.gz file in base64, unless the desk can write. */
   readonly files: (request: ClusterReviewRequest) => Promise<ReviewFiles & { readonly archive?: string }>
   readonly access: (request: ClusterReviewRequest, question: AccessQuestion) => Promise<OpenAccess>
+  readonly preview: (request: ClusterReviewRequest, question: ChangeQuestion) => Promise<ChangePreview>
   /** Returns the paths that it has written or deleted. Only a desk with a checkout has it. */
   readonly write?: (request: ClusterReviewRequest) => Promise<readonly string[]>
 }

@@ -2,9 +2,12 @@
 
 import Type from 'typebox'
 import { Failure } from '#base/failure'
+import { parsePattern } from '#policies/patterns/parse-pattern'
 import {
   AccessRecord,
+  ChangePreviewRecord,
   ClusterReviewRequest,
+  changeParameters,
   ReviewFilesRecord,
   ReviewScreenRecord,
   WrittenFiles,
@@ -41,7 +44,7 @@ export function addClusterReviewRoutes(app: App, desk: ReviewDesk, clock: Clock 
     ...common,
     summary: 'List who can reach a workload, and what it can reach',
     querystring: strictQuerySchema({
-      workload: Type.String({ maxLength: 1000, description: 'NAMESPACE/KIND/NAME' }),
+      workload: Type.String({ maxLength: 1000, description: 'NAMESPACE/NAME or NAMESPACE/KIND/NAME' }),
       hops: enumSchema(['1', '2'], 'The length of the longest path'),
       under: enumSchema(['applied', 'files'], 'The applied policies, or the files after the decisions'),
       since: Type.Optional(
@@ -58,6 +61,16 @@ export function addClusterReviewRoutes(app: App, desk: ReviewDesk, clock: Clock 
     if (query.since !== undefined && since === undefined) return rejectInvalidTime(reply, 'since') as never
     if (query.until !== undefined && until === undefined) return rejectInvalidTime(reply, 'until') as never
     return desk.access(body, { ...query, since, until, hops: query.hops === '2' ? 2 : 1 }) as Promise<never>
+  })
+  const preview = {
+    ...common,
+    summary: 'Say what the last round of decisions changes beside one connection, and whether traffic has used it',
+    querystring: strictQuerySchema(changeParameters),
+    response: { 200: ChangePreviewRecord, ...problems },
+  }
+  app.post(`${path}/preview`, { ...options, schema: preview }, ({ body, query }) => {
+    const pattern = parsePattern(query.pattern, 'The connection')
+    return desk.preview(body, { action: query.action, pattern }) as Promise<never>
   })
   const writing = {
     ...common,

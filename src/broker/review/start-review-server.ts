@@ -1,7 +1,8 @@
 /** The server of `policy review --web`. It can write to a checkout, so it trusts only its own page, with this run's token. */
 
 import { randomBytes } from 'node:crypto'
-import { ServerRecord } from '#wire/map-record'
+import type { NetworkMap } from '#query/map/network-map'
+import { MapRecord, ServerRecord } from '#wire/map-record'
 import type { App } from '../app'
 import { isLoopbackName } from '../auth/access'
 import { buildTokenRegistry, scopesByTokenFlag } from '../auth/tokens'
@@ -20,6 +21,8 @@ import { addClusterReviewRoutes } from './review-routes'
 type ReviewServerOptions = {
   readonly desk: ReviewDesk
   readonly answers: AnswerKeeper
+  /** Returns the map of all flows that the review has read. */
+  readonly readMap: () => Promise<NetworkMap>
   readonly server: ServerRecord
   readonly log: Logger
 }
@@ -38,6 +41,7 @@ const requestTimeoutSeconds = 900
 export async function startReviewServer({
   desk,
   answers,
+  readMap,
   server,
   log,
 }: ReviewServerOptions): Promise<{ readonly url: string; readonly stop: () => Promise<void> }> {
@@ -54,6 +58,11 @@ export async function startReviewServer({
       '/api/v1/server',
       { config: readAccessConfig, schema: { response: { 200: ServerRecord } } },
       () => server,
+    )
+    routes.get(
+      '/api/v1/map',
+      { config: readAccessConfig, schema: { response: { 200: MapRecord } } },
+      () => readMap() as Promise<never>,
     )
     addClusterReviewRoutes(routes, desk)
     addAnswerRoutes(routes, answers)

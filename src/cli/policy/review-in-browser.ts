@@ -8,7 +8,9 @@ import { type AnswerKeeper, createAnswerKeeper } from '#broker/review/answer-kee
 import { type Inbox, openInbox } from '#broker/review/open-inbox'
 import type { ReviewDesk } from '#broker/review/review-desk'
 import { startReviewServer } from '#broker/review/start-review-server'
+import type { ClusterNeeds } from '#policies/needs/need'
 import type { ClusterReview } from '#policies/review/review-cluster'
+import { describeMap } from '#query/inbox/describe-map'
 import { printScope } from '#query/inbox/prove-session'
 import { asUnwritable } from '#query/inbox/unwritable-screen'
 import type { PolicyStore } from '#sources/policies/open-policies'
@@ -25,6 +27,8 @@ import { openReviewInput, type ReviewFlags } from './review-input'
 type OpenedInbox = {
   readonly inbox: Inbox
   readonly store: PolicyStore
+  /** The connections of the record, which no decision changes. */
+  readonly clusterNeeds: ClusterNeeds
   /** Returns why the files of a review cannot be written, if that is known before the attempt. */
   readonly findWriteProblem: (review: ClusterReview) => Promise<string | undefined>
   readonly hasObjects: boolean
@@ -51,6 +55,7 @@ export async function reviewInBrowser(
   const server = await startReviewServer({
     desk: openDesk(io, checkout, answers),
     answers,
+    readMap: async () => describeMap(await checkout.read({})),
     server: {
       version,
       hasFlows: true,
@@ -84,8 +89,8 @@ async function openCheckout(io: Io, directory: string, flags: ReviewFlags, comma
   const review = (): OpenedInbox => {
     const inbox = openInbox({ decide, scope, cluster, files: { store, directory }, base, flags, command, findings })
     // A mistake in the input ends the command here, as it does without a browser.
-    inbox.review({ rounds: [] })
-    return { inbox, store, findWriteProblem: createWriteCheck(store), hasObjects, readAt, reopen }
+    const { clusterNeeds } = inbox.review({ rounds: [] }).outcome.assessment
+    return { inbox, store, clusterNeeds, findWriteProblem: createWriteCheck(store), hasObjects, readAt, reopen }
   }
   const reopen = async (): Promise<OpenedInbox> => {
     store = await openPolicies(directory, reading, flags.namespace)
@@ -157,6 +162,7 @@ function openDesk(io: Io, { read, forgetFiles }: Checkout, answers: AnswerKeeper
       return inbox.files(request)
     },
     access: async (request, question) => (await read(request)).inbox.access(request, question),
+    preview: async (request, question) => (await read(request)).inbox.preview(request, question),
     async write(request) {
       const { inbox, store } = await read(request)
       const written = inbox.changedPaths(request)

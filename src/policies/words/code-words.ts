@@ -170,7 +170,14 @@ const wordings: Wordings = {
   'rule-wide': ({ breadth }) => ({ facts: [why(breadths[breadth])], accepting: keepsRule }),
   'rule-unused': ({ lastUsed, recordedSince, gone, unmatched }) => ({
     facts: [
-      ...(gone === null ? [] : [why(`${gone} no longer exists, so --remove gone deletes this rule too`)]),
+      ...(gone === null
+        ? []
+        : [
+            {
+              ...why(`${gone} no longer exists, so --remove gone deletes this rule too`),
+              withoutFlags: `${gone} no longer exists`,
+            },
+          ]),
       ...(unmatched === null ? [] : [why(mismatches[unmatched])]),
       { label: 'Seen', text: lastUsed === null ? `no connection since ${recordedSince}` : `last used on ${lastUsed}` },
     ],
@@ -206,7 +213,13 @@ const wordings: Wordings = {
   }),
   'workload-unseen': (unseen) => ({ facts: wordUnseen(unseen) }),
   'release-unread': () => ({
-    facts: [why('the cluster has no workload of it, and its chart was not read'), fix('add --download or --charts')],
+    facts: [
+      why('the cluster has no workload of it, and its chart was not read'),
+      {
+        ...fix('add --download or --charts'),
+        withoutFlags: 'start the review with a copy of the chart, or let it download one',
+      },
+    ],
     accepting: 'Go on without reading it. The calls of its pods fail unless a rule already allows them.',
   }),
   'record-incomplete': wordLack,

@@ -9,33 +9,46 @@ import type { DenyLimit, DenyPolicySummary } from '#policies/review/summarize-de
 import { type Block, type FactLine, field } from './layout'
 import { counted } from './phrases'
 
-/** The limits are listed when the policies are written, and with `isWide`. */
-export function layOutDenyPolicies(all: readonly DenyPolicySummary[], isWide: boolean): readonly Block[] {
+/**
+ * The limits are listed when the policies are written, and with `isWide`.
+ * With `command`, which repeats the review, a fix is a whole command and not a flag.
+ */
+export function layOutDenyPolicies(
+  all: readonly DenyPolicySummary[],
+  isWide: boolean,
+  command?: string,
+): readonly Block[] {
+  const add = (flag: string): string => (command === undefined ? `add ${flag}` : `run ${command} ${flag}`)
   return field(
     'Deny rules',
     all.flatMap((one) => [
-      wordDenyPolicies(one),
-      ...wordDeniedNodes(one),
+      wordDenyPolicies(one, add),
+      ...wordDeniedNodes(one, add),
       ...(isWide || one.isWritten ? one.limits.map(wordLimit) : []),
     ]),
   )
 }
 
-function wordDenyPolicies({ pattern, policies, match, isApplied }: DenyPolicySummary): string {
+type AddFlag = (flag: string) => string
+
+function wordDenyPolicies({ pattern, policies, match, isApplied }: DenyPolicySummary, add: AddFlag): string {
   const start = `never ${pattern} has ${counted(policies.length, 'cluster-wide policy', 'cluster-wide policies')}`
   if (match === 'orphaned')
-    return `${start}, but is no longer a guarantee. To lift the denial, add ${shellCommand`--remove ${pattern}`}`
+    return `${start}, but is no longer a guarantee. To lift the denial, ${add(shellCommand`--remove ${pattern}`)}`
   if (match === 'outdated')
-    return `${start}, out of date. To update the rules, add ${shellCommand`--enforce ${pattern}`}`
+    return `${start}, out of date. To update the rules, ${add(shellCommand`--enforce ${pattern}`)}`
   return isApplied === false ? `${start}, not applied yet` : start
 }
 
-function wordDeniedNodes({ pattern, policies, deniedHostPods = [] }: DenyPolicySummary): readonly string[] {
+function wordDeniedNodes(
+  { pattern, policies, deniedHostPods = [] }: DenyPolicySummary,
+  add: AddFlag,
+): readonly string[] {
   if (deniedHostPods.length === 0) return []
   return [
     `${joinWithLimit(policies, 3)} also denies the nodes, and the calls that they forward from a load balancer.`,
     `Its clients include pods on the host network: ${joinWithLimit(deniedHostPods, 5)}.`,
-    `To print the exceptions that leave them out, add ${shellCommand`--enforce ${pattern}`}`,
+    `To print the exceptions that leave them out, ${add(shellCommand`--enforce ${pattern}`)}`,
   ]
 }
 

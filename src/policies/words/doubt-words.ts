@@ -3,7 +3,7 @@
 import type { UnknownCause } from '#policies/reach/explain-undecided'
 import type { Doubt } from '#policies/reach/find-possible'
 
-type DoubtWords = { readonly why: string; readonly fix: string }
+type DoubtWords = { readonly why: string; readonly fix: string; readonly fixWithoutFlags?: string }
 
 export const doubtWords: Readonly<Record<Doubt | 'unread-input', DoubtWords>> = {
   'undecided-rule': {
@@ -21,6 +21,7 @@ export const doubtWords: Readonly<Record<Doubt | 'unread-input', DoubtWords>> = 
   'no-addresses': {
     why: 'the input does not show the addresses of the nodes or of the API server',
     fix: 'add the cluster with --context or --from, or write their subnet in the pattern',
+    fixWithoutFlags: "start the review with the cluster's objects, or write their subnet in the pattern",
   },
   'name-without-address': {
     why: 'a rule allows an address, which the name can have',
@@ -29,6 +30,7 @@ export const doubtWords: Readonly<Record<Doubt | 'unread-input', DoubtWords>> = 
   'rule-for-unknown-name': {
     why: 'a rule allows a name, and the input does not show whether its address is in the range',
     fix: 'review with -A and a record that has this name, or pass its connection to --except',
+    fixWithoutFlags: 'review all namespaces with a record that has this name, or make its connection an exception',
   },
   'service-address': {
     why: "a rule allows the address of a Service in the server's namespace, and this plugin evaluates egress at that address",
@@ -37,6 +39,7 @@ export const doubtWords: Readonly<Record<Doubt | 'unread-input', DoubtWords>> = 
   mesh: {
     why: 'a service mesh may carry this connection, and the input does not show whether it does',
     fix: 'add the Namespaces and pods with --context or --from, or remove every rule between these two ends',
+    fixWithoutFlags: 'start the review with the Namespaces and pods, or remove every rule between these two ends',
   },
   'unread-input': {
     why: 'some policies or pods of the input were not read',

@@ -150,7 +150,10 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
     case 'rule-against-guarantee':
       return [
         note(`a rule is not offered, because it would let ${fact.client} reach ${fact.server} on ${fact.ports}`),
-        note(`that needs --except for the guarantee: never ${fact.guarantee}`),
+        {
+          ...note(`that needs --except for the guarantee: never ${fact.guarantee}`),
+          withoutFlags: `that needs an exception to the guarantee: never ${fact.guarantee}`,
+        },
       ]
     case 'offered-pattern':
       return [patternLine('to allow more or less than the offer, edit its pattern:', fact.pattern)]

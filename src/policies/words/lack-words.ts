@@ -161,11 +161,14 @@ export function wordForeignRecord({ source, podCount, examples }: RecordForeign)
   return {
     facts: [
       { label: 'Why', text: `the cluster has none of its ${pods}` },
-      fix(
-        source === 'broker'
-          ? "pass --broker without a URL and --context NAME, or the URL of this cluster's broker; with --from, export the objects again"
-          : 'pass the --context in which it was recorded, or record this cluster',
-      ),
+      {
+        ...fix(
+          source === 'broker'
+            ? "pass --broker without a URL and --context NAME, or the URL of this cluster's broker; with --from, export the objects again"
+            : 'pass the --context in which it was recorded, or record this cluster',
+        ),
+        withoutFlags: 'start the review with the record and the objects of the same cluster',
+      },
     ],
     accepting: 'Go on with this record. A call that only this cluster makes will fail.',
   }

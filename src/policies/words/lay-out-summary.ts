@@ -31,7 +31,11 @@ export function layOutExposure(review: Review): readonly Block[] {
 /** Lays out the summary of a review. Without `namesFlags`, the lines are for a reader who has no command line. */
 export function layOutSummaryFields(
   review: Review,
-  { isWide, namesFlags }: { readonly isWide: boolean; readonly namesFlags: boolean },
+  {
+    isWide,
+    namesFlags,
+    command,
+  }: { readonly isWide: boolean; readonly namesFlags: boolean; readonly command?: string },
 ): readonly Block[] {
   const { summary, reports } = review
   const [maxLines, maxNames] = isWide ? [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY] : [4, 4]
@@ -55,8 +59,12 @@ export function layOutSummaryFields(
         : [`${joinWithLimit(open, maxNames)} ${open.length === 1 ? 'stays' : 'stay'} open${wayToClose}`]),
     ]),
     ...field('Accepted', firstLines(wordAccepted(summary.accepted, 2), maxLines)),
-    ...layOutPatternSummary(summary.patterns, maxLines, lacksDefaultDeny(review)),
-    ...layOutDenyPolicies(summary.denyPolicies, isWide),
+    ...layOutPatternSummary(
+      namesFlags ? summary.patterns : { ...summary.patterns, repeatable: [] },
+      maxLines,
+      lacksDefaultDeny(review),
+    ),
+    ...layOutDenyPolicies(summary.denyPolicies, isWide, command),
     ...layOutIsolations(summary.isolations),
   ]
 }

@@ -42,6 +42,8 @@ export type FactLine = {
   readonly code?: readonly string[]
   /** Set if `command` only allows this pattern. */
   readonly pattern?: string
+  /** Replaces a text that names a flag, for a reader in the browser. It is empty if the page has a button instead. */
+  readonly withoutFlags?: string
 }
 
 /** `flags` are the words that make the choice, and `text` says what it does to the traffic. */

@@ -29,27 +29,35 @@ function wordPlaces(places: readonly string[], reason: string | null = null): Fa
   return line('Stated', withReason(joinWithLimit(places, 3), reason))
 }
 
-const exceptionFix = 'to make an exception, repeat its --never with --except PATTERN'
+const fixWithFlags = (text: string, withoutFlags = ''): FactLine => ({ ...line('Fix', text), withoutFlags })
+
+const exceptionFix = fixWithFlags('to make an exception, repeat its --never with --except PATTERN')
 
 const violations = {
   files: {
     why: 'these policies allow a connection that the guarantee forbids',
-    fixes: ['narrow or delete the rule, or close the open end', exceptionFix],
+    fixes: [line('Fix', 'narrow or delete the rule, or close the open end'), exceptionFix],
   },
   applied: {
     why: 'the applied policies allow a connection that the guarantee forbids',
-    fixes: ['the files keep the guarantee, so apply them, and delete the applied policies that they lack'],
+    fixes: [line('Fix', 'the files keep the guarantee, so apply them, and delete the applied policies that they lack')],
   },
   trial: {
     why: 'a trial allows a connection that the guarantee forbids',
-    fixes: ['end the trial', "to keep a workload's trial, start it again with --except for the other namespace"],
+    fixes: [
+      line('Fix', 'end the trial'),
+      fixWithFlags(
+        "to keep a workload's trial, start it again with --except for the other namespace",
+        "to keep a workload's trial, start it again without the other namespace",
+      ),
+    ],
   },
 } as const
 
-function fixesOfOpen(namespaces: readonly string[]): readonly string[] {
+function fixesOfOpen(namespaces: readonly string[]): readonly FactLine[] {
   const flags = namespaces.map((name) => `--start ${name}`).join(' ')
   const [verb, pronoun] = namespaces.length === 1 ? ['is', 'it'] : ['are', 'them']
-  return [`${namespaces.join(' and ')} ${verb} open, so close ${pronoun} with -A ${flags}`, exceptionFix]
+  return [fixWithFlags(`${namespaces.join(' and ')} ${verb} open, so close ${pronoun} with -A ${flags}`), exceptionFix]
 }
 
 export function wordViolation(violation: GuaranteeViolated): Words {
@@ -74,7 +82,7 @@ export function wordViolation(violation: GuaranteeViolated): Words {
         ...line('Fix', 'if the rule is that of a group, give it to only the members that use it:'),
         command: shellCommand`--group ${pods}`,
       })),
-      ...fixes.map((fix) => line('Fix', fix)),
+      ...fixes,
     ],
   }
 }
@@ -86,7 +94,12 @@ function wordUnlistedNamespace({ state, pattern, unlistedNamespace }: GuaranteeV
       line('Note', "its deny policies list only today's namespaces, so a new one that matches the glob escapes them"),
     ]
   const fix = `its deny policies do not list ${unlistedNamespace.name}, so update them in a review without --base:`
-  return [{ ...line('Fix', fix), command: shellCommand`--enforce ${pattern}` }]
+  return [
+    {
+      ...fixWithFlags(fix, `its deny policies do not list ${unlistedNamespace.name}, so update them:`),
+      command: shellCommand`--enforce ${pattern}`,
+    },
+  ]
 }
 
 function wordMeshRoute({ port, waypoint }: NonNullable<GuaranteeViolated['mesh']>): readonly string[] {
@@ -99,14 +112,14 @@ function wordMeshRoute({ port, waypoint }: NonNullable<GuaranteeViolated['mesh']
 }
 
 export function wordUnknownGuarantee({ doubt, example, places, causes = [] }: GuaranteeUnknown): Words {
-  const { why, fix } = doubtWords[doubt]
+  const { why, fix, fixWithoutFlags = fix } = doubtWords[doubt]
   return {
     facts: [
       line('Why', 'Portolan cannot tell whether the guarantee holds'),
       ...(causes.length === 0 ? [line('Note', why)] : causes.slice(0, 3).map((cause) => line('Cause', cause))),
       ...(example === null ? [] : [wordExample(example)]),
       wordPlaces(places),
-      ...(causes.length === 0 ? [line('Fix', fix)] : []),
+      ...(causes.length === 0 ? [fixWithFlags(fix, fixWithoutFlags)] : []),
     ],
   }
 }
@@ -146,12 +159,12 @@ export function wordUnmatchedPattern({
     return {
       facts: [
         line('Why', `no pod in the input matches ${end}`),
-        line(
-          'Note',
-          isMissing
-            ? 'to test the pattern, add --context or --from'
-            : 'the pattern still applies to pods from elsewhere',
-        ),
+        isMissing
+          ? {
+              ...line('Note', 'to test the pattern, add --context or --from'),
+              withoutFlags: "to test the pattern, the review needs the cluster's objects",
+            }
+          : line('Note', 'the pattern still applies to pods from elsewhere'),
         ...(similar.length === 0 ? [] : [line('Similar', similar.join(', '))]),
         wordPlaces(places),
       ],
@@ -177,7 +190,10 @@ export function wordOpenNamespace({ namespaces, isFamily }: NamespaceOpen): Word
         `you closed all namespaces, and ${joinWithLimit(namespaces, 3)} ${namespaces.length === 1 ? 'has' : 'have'} no default deny`,
       ),
       ...(isFamily ? [line('Note', 'these namespaces replace each other, so one decision covers the next ones')] : []),
-      line('Fix', `to close it, review the directory with -A ${flags.join(' ')}`),
+      fixWithFlags(
+        `to close it, review the directory with -A ${flags.join(' ')}`,
+        'to close it, select it under Scope',
+      ),
     ],
     accepting: `Leave ${isFamily ? 'these namespaces' : 'it'} open. No policy then limits what the pods call, or who calls them.`,
   }

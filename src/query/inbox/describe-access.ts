@@ -1,31 +1,28 @@
-/** Who can reach one workload and what it can reach, with the rule and the last use of each connection. */
+/** The page of a workload: who can reach it and what it can reach, as a diagram and as rows with their decisions and rules. */
 
-import { printRef } from '#base/finding'
-import { groupBy } from '#base/group-by'
-import { containsIp } from '#base/prefix'
 import { compareText } from '#base/text'
 import { QueryError } from '#diagnosis/context/query-error'
 import { type Instant, printDay } from '#flows/instant'
-import { printConnections } from '#network/policy/connection-text'
-import { selectRules } from '#network/policy/evaluate/select-rules'
+import { allConnectionsLabel, printConnections } from '#network/policy/connection-text'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { viewOf } from '#policies/assessment/namespace-view'
+import { teamOf } from '#policies/items/teams'
 import { countUse } from '#policies/needs/count-use'
 import { hasWorked, type Need, type Side } from '#policies/needs/need'
-import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
-import { findPaths, findPathsBesidePods, type Path, type PathStep } from '#policies/reach/find-paths'
-import { type Member, type Population, populationOf } from '#policies/reach/population'
-import type { PodOwner } from '#policies/record/pod-owners'
+import { everyPort } from '#policies/patterns/port-sets'
+import type { PathStep } from '#policies/reach/find-paths'
+import { populationOf } from '#policies/reach/population'
 import { dayMicros } from '#policies/record/traffic'
-import { placeOf } from '#policies/review/describe-item'
+import { needsOfStep, pathsAround, shortNameOf, titleAt } from '#policies/review/allowed-steps'
 import { wordPlaces } from '#policies/words/item-words'
 import type { FactLine } from '#policies/words/layout'
 import { counted } from '#policies/words/phrases'
-import { describePeer, describePorts } from '#query/map/rule-text'
+import { describeRules } from './access/describe-rules'
+import { findWorkload } from './access/find-workload'
+import { type AccessRow, listRows, type RowSetting } from './access/list-rows'
 
 export type AccessQuestion = {
-  /** `NAMESPACE/KIND/NAME` */
+  /** `NAMESPACE/NAME` or `NAMESPACE/KIND/NAME` */
   readonly workload: string
   readonly hops: 1 | 2
   readonly under: 'applied' | 'files'
@@ -35,13 +32,26 @@ export type AccessQuestion = {
 }
 
 export type OpenAccess = {
+  /** The short name. */
   readonly title: string
+  /** `NAMESPACE/KIND/NAME` */
+  readonly workload: string
+  readonly team: string
   readonly callers: AccessSide
   readonly servers: AccessSide
 }
 
-/** `more` counts the peers that are left out, because the list would be too long. */
-export type AccessSide = { readonly summary: string; readonly edges: readonly AccessEdge[]; readonly more: number }
+export type AccessSide = {
+  readonly summary: string
+  /** The peers of the diagram. */
+  readonly edges: readonly AccessEdge[]
+  /** The number of peers that are left out, because the list would be too long. */
+  readonly more: number
+  /** The rows of the table, which has only direct connections. */
+  readonly rows: readonly AccessRow[]
+  /** The number of direct peers without a row. */
+  readonly morePeers: number
+}
 
 export type AccessEdge = {
   readonly peer: string
@@ -60,51 +70,37 @@ export type AccessEdge = {
 }
 
 const maxEdges = 300
-const everyPod: PatternEnd = { kind: 'labels', namespace: '*', labels: {} }
 
 export function describeAccess(assessment: ClusterAssessment, question: AccessQuestion): OpenAccess {
-  const { inventory, today, clusterNeeds } = assessment
-  const owner = inventory.byKey.get(question.workload)
-  if (owner === undefined)
-    throw new QueryError('usage.not-found', `neither the flows nor the objects have the workload ${question.workload}`)
+  const { inventory, today } = assessment
+  const owner = findWorkload(inventory, question.workload)
+  const title = shortNameOf(inventory, owner)
   if (owner.isHostNetwork)
-    throw new QueryError('usage.bad-argument', `${question.workload} uses the host network, where no policy applies`)
+    throw new QueryError('usage.bad-argument', `${title} uses the host network, where no policy applies`)
   const { policyIndex } = question.under === 'files' ? assessment : today
-  const population = populationOf({ ...assessment, policyIndex })
-  const { namespace, kind, name } = owner
-  const subject: PatternEnd = { kind: 'workload', namespace, workloadKind: kind.toLowerCase(), name }
-  const needs = [...clusterNeeds.all.values()].filter(hasWorked)
-  const setting: AccessSetting = {
-    ...question,
-    assessment,
-    population,
-    needsOf: {
-      source: groupBy(needs, ({ source }) => source.owner),
-      target: groupBy(needs, ({ target }) => target.owner),
-    },
-  }
+  const setting = { ...question, assessment, owner, population: populationOf({ ...assessment, policyIndex }) }
   return {
-    title: `${namespace}/${name}`,
-    callers: describeSide(setting, { client: everyPod, server: subject, ports: undefined }, 'source'),
-    servers: describeSide(setting, { client: subject, server: everyPod, ports: undefined }, 'target'),
+    title,
+    workload: owner.key,
+    team: teamOf(assessment, owner.namespace, owner),
+    callers: describeSide({ ...setting, side: 'source' }),
+    servers: describeSide({ ...setting, side: 'target' }),
   }
 }
 
-type AccessSetting = AccessQuestion & {
-  readonly assessment: ClusterAssessment
-  readonly population: Population
-  readonly needsOf: Readonly<Record<Side, ReadonlyMap<PodOwner | undefined, readonly Need[]>>>
-}
+type SideSetting = AccessQuestion & RowSetting
 
-/** Describes who can call a workload, or what it can call. `side` is the end at which the peers are. */
-function describeSide(setting: AccessSetting, pattern: Pattern, side: Side): AccessSide {
-  const { population, hops } = setting
-  const outerStepOf = (path: Path): readonly PathStep[] => (side === 'source' ? path.slice(0, 1) : path.slice(-1))
-  const found = [...findPathsBesidePods(population, pattern, hops), ...findPaths(population, pattern, hops)]
+function describeSide(setting: SideSetting): AccessSide {
+  const { assessment, population, owner, hops, side } = setting
+  const { inventory, clusterNeeds } = assessment
+  const found = pathsAround(population, owner, side, hops)
     .flatMap((path) =>
-      outerStepOf(path).map((step) => ({ step, isDirect: path.length === 1, needs: needsOfStep(setting, step) })),
+      (side === 'source' ? path.slice(0, 1) : path.slice(-1)).map((step) => {
+        const needs = needsOfStep(clusterNeeds, step, everyPort)?.filter(hasWorked)
+        const isUsed = needs?.some((need) => workedInPeriod(need, setting)) === true
+        return { step, isDirect: path.length === 1, needs, isUsed }
+      }),
     )
-    .map((edge) => ({ ...edge, isUsed: edge.needs?.some((need) => workedInPeriod(need, setting)) === true }))
     .sort(
       (a, b) =>
         Number(b.isDirect) - Number(a.isDirect) ||
@@ -112,20 +108,19 @@ function describeSide(setting: AccessSetting, pattern: Pattern, side: Side): Acc
         Number(Boolean(a.step.ends[side].owner)) - Number(Boolean(b.step.ends[side].owner)) ||
         compareText(`${a.step.from} ${a.step.to}`, `${b.step.from} ${b.step.to}`),
     )
-  const edges = found.slice(0, maxEdges).map(({ step, isDirect, isUsed, needs }): AccessEdge => {
-    const [peer, inner] = side === 'source' ? [step.from, step.to] : [step.to, step.from]
-    return {
-      // One node stands for all that the policies treat alike.
-      peer: step.ends[side].member.endpoint.kind === 'node' ? `nodes like ${peer.replace(/^node /, '')}` : peer,
+  const inner: Side = side === 'source' ? 'target' : 'source'
+  const edges = found.slice(0, maxEdges).map(
+    ({ step, isDirect, isUsed, needs }): AccessEdge => ({
+      peer: titleAt(inventory, step, side),
       workload: step.ends[side].owner?.key ?? null,
-      through: isDirect ? null : inner,
+      through: isDirect ? null : titleAt(inventory, step, inner),
       title: `${step.from} → ${step.to}`,
-      ports: printConnections(step.ports).replace('All Connections', 'every port'),
+      ports: printConnections(step.ports).replace(allConnectionsLabel, 'every port'),
       use: needs === undefined ? 'unknown' : isUsed ? 'used' : 'unused',
       isUncertain: step.ports.allowed.size === 0,
       facts: [wordUse(needs), ...wordRules(setting, step, 'egress'), ...wordRules(setting, step, 'ingress')],
-    }
-  })
+    }),
+  )
   const direct = found.filter(({ isDirect }) => isDirect)
   const used = direct.filter(({ isUsed }) => isUsed).length
   const count = direct.length === 0 ? 'nothing' : counted(direct.length, 'peer')
@@ -136,7 +131,14 @@ function describeSide(setting: AccessSetting, pattern: Pattern, side: Side): Acc
       ? []
       : [`Two hops add ${counted(found.length - direct.length, 'more', 'more')}.`]),
   ]
-  return { summary: sentences.join(' '), edges, more: found.length - edges.length }
+  const listed = direct.slice(0, maxEdges).map(({ step }) => step)
+  return {
+    summary: sentences.join(' '),
+    edges,
+    more: found.length - edges.length,
+    rows: listRows(setting, listed),
+    morePeers: direct.length - listed.length,
+  }
 }
 
 /** Whether the connection worked in the period. Between its first and its last use, the record has only its UTC days. */
@@ -152,34 +154,9 @@ function workedInPeriod({ facts }: Need, { since, until }: AccessQuestion): bool
 }
 
 function wordUsedShare(used: number, all: number, { since, until }: AccessQuestion): string {
-  const record = (since ?? until) === undefined ? 'the record' : 'the record of this period'
-  if (used === all) return all === 1 ? `That is in ${record}.` : `All are in ${record}.`
-  return used === 0 ? `None is in ${record}.` : `Only ${counted(used, 'is', 'are')} in ${record}.`
-}
-
-/** Returns the needs between the ends of a step, or undefined if the record cannot tell which flows are this peer's. */
-function needsOfStep({ needsOf }: AccessSetting, { ends: { source, target } }: PathStep): readonly Need[] | undefined {
-  if (source.owner && target.owner)
-    return (needsOf.source.get(source.owner) ?? []).filter((need) => need.target.owner === target.owner)
-  const [inside, outside] = source.owner ? (['source', 'target'] as const) : (['target', 'source'] as const)
-  const ends = { source, target }
-  const needs = (needsOf[inside].get(ends[inside].owner) ?? []).filter((need) => need[outside].owner === undefined)
-  const { member } = ends[outside]
-  const matching = needs.filter((need) => isAt(need, outside, member))
-  const isOnInternet = (need: Need): boolean => isAt(need, outside, { ...member, isInternet: true })
-  return matching.length > 0 || member.range !== undefined || needs.every(isOnInternet) ? matching : undefined
-}
-
-function isAt(need: Need, side: Side, { range, title, endpoint, isInternet }: Member): boolean {
-  const end = need[side]
-  if (isInternet) return end.kind === 'public' || end.kind === 'name'
-  if (end.kind === 'name' && end.title === title) return true
-  const prefix =
-    range ?? (endpoint.kind === 'address' && { ip: endpoint.ip, length: endpoint.ip.family === 'ipv4' ? 32 : 128 })
-  return need.uses.some(({ pair, fact }) => {
-    const used = pair[side].endpoint
-    return fact !== undefined && prefix !== false && used.kind === 'address' && containsIp(prefix, used.ip)
-  })
+  const traffic = (since ?? until) === undefined ? 'recorded traffic' : 'traffic in this period'
+  if (used === all) return all === 1 ? `That peer has ${traffic}.` : `All have ${traffic}.`
+  return used === 0 ? `None has ${traffic}.` : `Only ${counted(used, 'has', 'have')} ${traffic}.`
 }
 
 function wordUse(needs: readonly Need[] | undefined): FactLine {
@@ -189,29 +166,10 @@ function wordUse(needs: readonly Need[] | undefined): FactLine {
   return { label: 'Last use', text: text ?? 'the record has no connection that worked' }
 }
 
-function wordRules(
-  { assessment, population, under }: AccessSetting,
-  { ends }: PathStep,
-  direction: Direction,
-): readonly FactLine[] {
-  const [subject, peer] = direction === 'egress' ? [ends.source, ends.target] : [ends.target, ends.source]
-  if (subject.owner === undefined) return []
+function wordRules(setting: SideSetting, step: PathStep, direction: Direction): readonly FactLine[] {
+  const { isOpen = false, rules = [] } = describeRules(setting, step, direction, everyPort) ?? {}
   const label = direction === 'egress' ? 'Egress' : 'Ingress'
-  const { policies, matched } = selectRules(population.policyIndex, direction, {
-    subject: subject.member.of,
-    peer: peer.member.of,
-    locality: 'apart',
-  })
-  if (!policies.some(({ isolates }) => isolates) && matched.length === 0)
-    return [{ label, text: `no policy limits the ${direction} of ${subject.member.title}` }]
-  const { namespace } = subject.owner
-  const view = under === 'files' && assessment.workspace.has(namespace) ? viewOf(assessment, namespace) : undefined
-  return matched.map(({ policy, rule, peers }) => {
-    const place = view && placeOf(view, { policy, path: rule.path })
-    const admitted = rule.peers === 'any' ? 'everyone' : peers.map((one) => describePeer(one)).join(' and ')
-    const verb = { allow: 'allows', deny: 'denies', pass: 'passes on' }[rule.action]
-    const file = place?.file === undefined ? '' : ` (${wordPlaces([place])})`
-    const source = `${rule.path} of ${printRef(policy.source.object)}`
-    return { label, text: `${source} ${verb} ${admitted}, on ${describePorts(rule).join(', ')}${file}` }
-  })
+  const subject = direction === 'egress' ? step.from : step.to
+  if (isOpen) return [{ label, text: `no policy limits the ${direction} of ${subject}` }]
+  return rules.map((rule) => ({ label, text: rule.text + (rule.file === undefined ? '' : ` (${wordPlaces([rule])})`) }))
 }

@@ -65,7 +65,7 @@ export function describeRow(question: Question, row: QuestionRow, digests: Diges
 function fixesOf({ topic, period }: Question, { items: [item] }: QuestionRow): readonly string[] {
   if (topic !== 'unseen') return []
   const fixes = wordItem(item, period).facts.filter(({ label }) => label === 'Fix')
-  return fixes.map(({ text, command = '' }) => `Fix: ${text} ${command}`.trim())
+  return fixes.map(({ text, withoutFlags, command = '' }) => `Fix: ${withoutFlags || text} ${command}`.trim())
 }
 
 function countAddresses(facts: readonly AddressesFact[]): InboxRow['addresses'] {

@@ -16,11 +16,12 @@ import { type Block, field } from '#policies/words/layout'
 import { lacksDefaultDeny, layOutTrialWarning, wordGuarantees } from '#policies/words/pattern-words'
 import { verdicts, wordFinding } from '#policies/words/summary-words'
 import { layOutTrials } from '#policies/words/trial-words'
+import { listWorkloadChoices, type WorkloadChoice } from './access/find-workload'
 import { type InboxCard, listCards } from './list-cards'
 import { type InboxQuestion, listQuestions } from './list-questions'
 import { listStages, type NamespaceRow } from './list-stages'
 import { listTeams, type WaitingTeam } from './list-teams'
-import { onlyDirectionOf, type Proven } from './prove-session'
+import { onlyDirectionOf, type Proven, printScope } from './prove-session'
 import { type Replay, replayBlocked } from './replay-blocked'
 
 export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'lacksWorkloads' | 'hasFiles' | 'isCluster'> & {
@@ -45,6 +46,10 @@ export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'lacksWorkloads'
   readonly replay: Replay
   /** Each is `NAMESPACE/KIND/NAME`. */
   readonly workloads: readonly string[]
+  /** The same workloads with their short names and ports. */
+  readonly workloadChoices: readonly WorkloadChoice[]
+  /** Whether the access files have any decision. */
+  readonly hasAccessLines: boolean
   readonly changedFiles: number
 }
 
@@ -69,6 +74,7 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
   const { status, exposure, hasFiles, isCluster, summary, reports } = review
   const { plan, findings, changedFiles } = setting
   const { assessment } = proven.review.outcome
+  const command = setting.command + printScope(proven.scope)
   const trials = new Map(reports.flatMap((report) => report.trials).map((trial) => [trial.id, trial]))
   const items = listedItems(review).map(({ item }) => item)
   return {
@@ -83,11 +89,11 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
     direction: onlyDirectionOf(proven.review) ?? null,
     namespaces: listStages(proven.review).toSorted((a, b) => compareText(a.name, b.name)),
     questions: listQuestions(proven.review, review, setting.listsUsual),
-    cards: listCards(proven.review, review, setting.listsUsual),
+    cards: listCards(proven.review, review, { listsUsual: setting.listsUsual, command }),
     waiting: listTeams(proven.review, review, setting.command),
     waitingCount: review.waiting.length,
     isExposureOpen: hasFiles && items.some(({ kind }) => kind === 'denied'),
-    summary: layOutSummaryFields(review, { isWide: true, namesFlags: false }),
+    summary: layOutSummaryFields(review, { isWide: true, namesFlags: false, command }),
     warnings: [...findings.flatMap((one) => field('Input', wordFinding(one))), ...layOutFindings(review, false)],
     apply: [
       ...(plan === undefined ? [] : layOutApplyPlan(plan, review.isSavedRecord)),
@@ -108,6 +114,8 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
     workloads: presentOwnersOf(assessment.inventory)
       .map(({ key }) => key)
       .sort(compareText),
+    workloadChoices: listWorkloadChoices(assessment),
+    hasAccessLines: assessment.decisions.access.lines.some(({ by }) => by !== 'platform'),
     changedFiles,
   }
 }

@@ -25,6 +25,7 @@ import type { FactLine } from '#policies/words/layout'
 import { newTrafficHeading, newTrafficOf, wordAdmittingRules, wordNewAmount } from '#policies/words/new-traffic-words'
 import { wordQuestion } from '#policies/words/question-words'
 import { type ReviewSection, sectionHeadings } from '#wire/review-sections'
+import { describeViolation, type Violation } from './access/describe-violation'
 import { describeAnswer, describeRow, type InboxAnswer, type InboxRow } from './describe-row'
 import { namespacesOf } from './list-questions'
 import { type Mark, marksOf } from './mark-row'
@@ -54,6 +55,8 @@ export type InboxCard = {
   /** The number of usual rows that only `listsUsual` lists. */
   readonly moreRows: number
   readonly answers: readonly InboxAnswer[]
+  /** Set for a guarantee that the files violate. */
+  readonly violation: Violation | null
   /** The last UTC dates of the record. */
   readonly calendar: readonly string[]
   /** For a question about one item: the dates with its traffic. */
@@ -66,6 +69,9 @@ export type InboxCard = {
 }
 
 type NewTrafficRow = { readonly title: string; readonly bytes: number; readonly amount: string; readonly rules: string }
+
+/** `command` repeats the review. */
+type CardSetting = { readonly listsUsual: boolean; readonly command: string }
 
 const maxConnections = 50
 const maxUsualRows = 500
@@ -84,7 +90,11 @@ const topicHeadings: Partial<Record<Topic, string>> = {
   'open-rules': 'Open rules',
 }
 
-export function listCards(decided: ClusterReview, review: Review, listsUsual: boolean): readonly InboxCard[] {
+export function listCards(
+  decided: ClusterReview,
+  review: Review,
+  { listsUsual, command }: CardSetting,
+): readonly InboxCard[] {
   const digests = digestsOf(decided)
   const { assessment } = decided.outcome
   const { inventory } = assessment
@@ -112,7 +122,7 @@ export function listCards(decided: ClusterReview, review: Review, listsUsual: bo
       namespaces: [...new Set(items.flatMap((item) => namespacesOf(item, homes.get(item))))],
       isOptional: isOptionalQuestion(question),
       subjects: subjects.map((subject) => ({ id: subject, digest: digests.get(subject) ?? '' })),
-      facts,
+      facts: factsForBrowser(facts, command),
       marks: rows.length === 0 && topic !== 'usual' ? question.rows.flatMap(marksOf) : [],
       newTraffic: newTrafficOf(items).map((item) => ({
         title: item.title,
@@ -124,6 +134,7 @@ export function listCards(decided: ClusterReview, review: Review, listsUsual: bo
       rows: shown.map((row) => ({ ...describeRow(question, row, digests), owners: ownersOf(row.items) })),
       moreRows: rows.length - shown.length,
       answers: answers.map((answer) => describeAnswer(answer, digests)),
+      violation: describeViolation(assessment, onlyItemOf(question)),
       calendar: calendarOf(period),
       days: onlyItemOf(question)?.recorded?.days ?? [],
       client: client ? { workload: client.key, releases: releaseDaysOf(inventory.index.pods, client) } : null,
@@ -133,6 +144,19 @@ export function listCards(decided: ClusterReview, review: Review, listsUsual: bo
         days: recorded.days,
       })),
       connections: connections.length > maxConnections ? [] : connections,
+    }
+  })
+}
+
+/** A page never tells its reader to pass a flag. What only the command line can do becomes a whole command. */
+function factsForBrowser(facts: readonly FactLine[], reviewCommand: string): readonly FactLine[] {
+  return facts.flatMap(({ withoutFlags, ...fact }) => {
+    if (withoutFlags === '') return []
+    const hasOnlyFlags = fact.command?.startsWith('-') === true
+    return {
+      ...fact,
+      text: withoutFlags ?? fact.text,
+      ...(hasOnlyFlags && { command: `${reviewCommand} ${fact.command}` }),
     }
   })
 }

@@ -111,7 +111,12 @@ function proveRound(
   if (outdated >= 0)
     return { round, index: outdated, message: 'its connections have changed since you decided, so read it again' }
   const proof = proveBatch(decisions, (some) => decide({ ...choicesOf(some), ...scope }, earlier.reviews))
-  if (proof.kind === 'refused') return { round, index: decisions.indexOf(proof.decision), message: proof.message }
+  if (proof.kind === 'refused') {
+    const { verb, id } = proof.decision
+    // The message of the command line starts with the flag, and the page names the decision itself.
+    const message = proof.message.replace(`--${verb} '${id}': `, '').replace(`--${verb} ${id}: `, '')
+    return { round, index: decisions.indexOf(proof.decision), message }
+  }
   const [review] = proof.result
   return { review: { ...review, paths: joinPaths(earlier.review.paths, review.paths) }, reviews: proof.result, scope }
 }

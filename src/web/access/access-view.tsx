@@ -1,30 +1,45 @@
-/** One workload between everything that can call it and everything that it can call. */
+/** The page of a workload: everything that can call it, everything that it can call, and the changes to both. */
 import { Plus } from 'lucide-react'
-import { type ReactNode, useState } from 'react'
-import type { AccessEdge, AccessQuestion, OpenAccess } from '#query/inbox/describe-access'
+import { type ReactNode, useEffect, useState } from 'react'
+import { Link } from 'wouter'
+import type { AccessAction } from '#query/inbox/access/access-change'
+import type { AccessEdge, AccessQuestion } from '#query/inbox/describe-access'
 import { useServer } from '../api/use-server'
 import { Completion } from '../parts/completion'
 import { SegmentedControl } from '../parts/controls'
-import { Panel } from '../parts/panel'
-import { EmptyState, QueryResultView } from '../parts/states'
+import { Folded } from '../parts/folded'
+import { EmptyState, Notice, QueryResultView } from '../parts/states'
 import { RangeSelect } from '../parts/time-range'
-import { FactList } from '../review/fact-list'
+import { GuaranteeDialog } from '../review/guarantee-dialog'
 import { GuaranteeList } from '../review/guarantee-list'
-import { PatternDialog } from '../review/pattern-dialog'
-import { PendingNotice, RefusalNotices, ReviewFrame } from '../review/review-frame'
-import { withAllChecked, withDecision } from '../review/session'
+import { FilesNotice, PendingNotice, RefusalNotices, ReviewFrame } from '../review/review-frame'
+import {
+  pendingOf,
+  stepsOf,
+  type UndoStep,
+  type WordedDecision,
+  withAllChecked,
+  withOwnRound,
+  withoutDecision,
+} from '../review/session'
 import { useSession } from '../review/session-store'
+import { useKeys } from '../review/use-keys'
 import { type Screen, useAccess } from '../review/use-review'
 import { useUrl } from '../shell/use-url'
-import { AccessSide } from './access-side'
+import { AccessDiagram, type SideName } from './access-diagram'
+import { AccessTable } from './access-table'
+import { ChangeDialog, type ChangeDraft } from './change-dialog'
+import { ChangeList } from './change-list'
+import { proposedPorts } from './connection-fields'
+import { type ShownRow, showRows } from './shown-rows'
 
 export function AccessView(): ReactNode {
   const { params } = useUrl()
   return (
     <ReviewFrame>
-      {(screen) => {
+      {(screen, isCurrent) => {
         const workload = selectedWorkloadOf(screen, params)
-        if (workload !== undefined) return <AccessPage screen={screen} workload={workload} />
+        if (workload !== undefined) return <AccessPage screen={screen} isCurrent={isCurrent} workload={workload} />
         return <EmptyState title="No workloads">Neither the objects nor the record have a workload.</EmptyState>
       }}
     </ReviewFrame>
@@ -34,124 +49,232 @@ export function AccessView(): ReactNode {
 /** Returns the workload that the filters name. Otherwise it is one of their namespace, if possible with an unexplained call. */
 function selectedWorkloadOf({ cards, replay, workloads }: Screen, params: URLSearchParams): string | undefined {
   const named = params.get('workload') ?? params.get('from.workload') ?? params.get('to.workload')
-  if (named !== null) return workloads.find((key) => key.replace(/\/[^/]+\//, '/') === named) ?? named
+  if (named !== null) return named
   const suspects = cards.map(({ section, client }) => (section === 'suspicious' ? client?.workload : undefined))
   const interesting = [...suspects, ...replay.rows.map(({ workload }) => workload)]
   const candidates = [...interesting.flatMap((one) => workloads.find((key) => key === one) ?? []), ...workloads]
   return candidates.find((key) => key.split('/')[0] === params.get('namespace')) ?? candidates[0]
 }
 
-function AccessPage({ screen, workload }: { readonly screen: Screen; readonly workload: string }): ReactNode {
-  const { params, range, update } = useUrl()
-  // The server of `policy review --web` has no other view of the traffic, and its record can be an old file.
+type AccessPageProps = { readonly screen: Screen; readonly isCurrent: boolean; readonly workload: string }
+
+function AccessPage({ screen, isCurrent, workload }: AccessPageProps): ReactNode {
+  const { params, range, update, link } = useUrl()
+  const [session, store] = useSession()
+  // The record of `policy review --web` can be an old file.
   const hasPeriod = useServer().data?.review !== 'checkout'
-  const [search, setSearch] = useState('')
-  const usualState = screen.isExposureOpen ? 'applied' : 'files'
+  const [draft, setDraft] = useState<ChangeDraft>()
+  const [selected, setSelected] = useState<{ readonly side: SideName; readonly peer: string; readonly of: string }>()
+  // Before the first decision, the files allow nothing.
+  const usualState = screen.isExposureOpen && !screen.hasAccessLines ? 'applied' : 'files'
   const question: AccessQuestion = {
     workload,
     hops: params.get('hops') === '2' ? 2 : 1,
     under: screen.hasFiles && (params.get('under') ?? usualState) === 'files' ? 'files' : 'applied',
   }
   const access = useAccess(question, hasPeriod ? range : undefined)
-  const center = (name: string): void => {
-    setSearch('')
-    update({ workload: name, edge: null })
+  const isNamed = ({ key, name }: Screen['workloadChoices'][number]): boolean => [key, name].includes(workload)
+  const known = screen.workloadChoices.find(isNamed)
+  const name = known?.name ?? access.data?.title ?? workload
+  const key = known?.key ?? access.data?.workload ?? workload
+  const steps = stepsOf(session)
+  const hasUncheckedChange = pendingOf(session).some(({ change }) => change !== undefined)
+  useEffect(() => {
+    // The refusal of one change leaves the later ones unchecked.
+    if (hasUncheckedChange) store.update(withAllChecked)
+  }, [hasUncheckedChange, store])
+
+  const hrefOf = (other: string): string =>
+    link('/access', { workload: other, under: params.get('under'), hops: params.get('hops') })
+  const decide = (decisions: readonly WordedDecision[]): void => {
+    // A change can alter which workload the page would choose, and under which policies.
+    update({ workload, under: 'files' }, { replace: true })
+    store.update((one) => withOwnRound(one, decisions))
   }
-  const selected = [...(access.data?.callers.edges ?? []), ...(access.data?.servers.edges ?? [])].find(
-    ({ title }) => title === params.get('edge'),
-  )
+  const undo = (step: UndoStep | undefined): void =>
+    step && store.update((one) => withAllChecked(step.reduce(withoutDecision, one)))
+  const change = ({ connection, ids, actions }: ShownRow, action: AccessAction): void => {
+    if (connection) setDraft({ ...connection, action, row: { ids, canBlock: actions.includes('block') } })
+  }
+  const allow = (): void =>
+    setDraft({ action: 'allow', client: '', server: name, ports: proposedPorts(screen.workloadChoices, name) })
+  const select = (side: SideName, { peer, through, workload: other }: AccessEdge): void => {
+    if (through === null) setSelected({ side, peer, of: workload })
+    else update({ workload: other ?? through })
+  }
+  useKeys({ a: screen.hasFiles ? allow : undefined, u: () => undo(steps.at(-1)) })
   return (
     <>
-      <div className="toolbar chips access-bar">
-        <Completion
-          label="Workload"
-          value={search}
-          names={screen.workloads}
-          placeholder={workload}
-          onChange={setSearch}
-          onPick={center}
-        />
-        <SegmentedControl
-          label="Policies"
-          value={question.under}
-          onChange={(under) => update({ under })}
-          options={[
-            { value: 'applied', label: 'Now' },
-            { value: 'files', label: 'With these files', disabled: !screen.hasFiles },
-          ]}
-        />
-        <SegmentedControl
-          label="Distance"
-          value={String(question.hops)}
-          onChange={(hops) => update({ hops })}
-          options={[
-            { value: '1', label: 'One hop' },
-            { value: '2', label: 'Two hops' },
-          ]}
-        />
-        {hasPeriod && <RangeSelect />}
-      </div>
-      <div className="split">
+      <AccessBar screen={screen} question={question} hasPeriod={hasPeriod} />
+      <div className="split access-split">
         <div className="page stack access-page" aria-busy={access.isPlaceholderData}>
+          <WorkloadHeader
+            screen={screen}
+            workload={{ key, name, team: access.data?.team }}
+            hrefOf={hrefOf}
+            allow={allow}
+          />
           <PendingNotice />
           <RefusalNotices />
+          {!screen.hasFiles && <FilesNotice />}
+          {screen.hasFiles && question.under === 'applied' && (
+            <Notice tone="info">
+              These are the policies that the cluster has now.{' '}
+              <button type="button" className="link" onClick={() => update({ under: 'files' })}>
+                Show the files, to change a connection
+              </button>
+            </Notice>
+          )}
           <QueryResultView query={access}>
             {(result) => (
-              <AccessFan access={result} selected={selected} select={({ title }) => update({ edge: title })} />
+              <>
+                <AccessDiagram access={result} select={select} />
+                {(['callers', 'servers'] as const).map((side) => (
+                  <AccessTable
+                    key={`${side} ${result.workload}`}
+                    side={side}
+                    name={result.title}
+                    rows={showRows(result[side].rows, {
+                      name: result.title,
+                      side,
+                      steps: question.under === 'files' ? steps : [],
+                      isChecked: !access.isPlaceholderData,
+                    })}
+                    morePeers={result[side].morePeers}
+                    selected={selected?.side === side && selected.of === workload ? selected.peer : undefined}
+                    hrefOf={hrefOf}
+                    change={change}
+                    undo={undo}
+                  />
+                ))}
+              </>
             )}
           </QueryResultView>
-          <Guarantees screen={screen} client={access.data?.title ?? ''} />
+          <Guarantees screen={screen} client={name} decide={decide} />
         </div>
-        {selected && (
-          <Panel title={selected.title} subtitle={`On ${selected.ports}`} onClose={() => update({ edge: null })}>
-            <FactList facts={selected.facts} />
-            {selected.workload !== null && (
-              <button type="button" className="button" onClick={() => center(selected.workload ?? workload)}>
-                Start from {selected.peer}
-              </button>
-            )}
-          </Panel>
-        )}
+        {screen.hasFiles && <ChangeList screen={screen} isCurrent={isCurrent} steps={steps} undo={undo} />}
       </div>
+      {draft && (
+        <ChangeDialog
+          draft={draft}
+          workloads={screen.workloadChoices}
+          decide={decide}
+          onClose={() => setDraft(undefined)}
+        />
+      )}
     </>
   )
 }
 
-type FanProps = {
-  readonly access: OpenAccess
-  readonly selected: AccessEdge | undefined
-  readonly select: (edge: AccessEdge) => void
-}
+type AccessBarProps = { readonly screen: Screen; readonly question: AccessQuestion; readonly hasPeriod: boolean }
 
-function AccessFan({ access: { title, callers, servers }, ...selection }: FanProps): ReactNode {
-  const arms = `${callers.edges.length > 0 ? 'has-callers' : ''} ${servers.edges.length > 0 ? 'has-servers' : ''}`
+function AccessBar({ screen, question, hasPeriod }: AccessBarProps): ReactNode {
+  const { update } = useUrl()
+  const [search, setSearch] = useState('')
+  const open = (workload: string): void => {
+    setSearch('')
+    update({ workload })
+  }
   return (
-    <section className="box padded stack" aria-label={`Access of ${title}`}>
-      <div className="fan-headings">
-        <div>
-          <h2>Who can call it</h2>
-          <p className="muted">{callers.summary}</p>
-        </div>
-        <div>
-          <h2>What it can call</h2>
-          <p className="muted">{servers.summary}</p>
-        </div>
-      </div>
-      <div className="fan access-fan" key={title}>
-        <AccessSide side="callers" list={callers} {...selection} />
-        <b className={`node center ${arms}`}>{title}</b>
-        <AccessSide side="servers" list={servers} {...selection} />
-      </div>
-      <small>
-        A dashed peer is allowed, and was not used. Select a peer for its rules and its last use. The ports of cluster
-        DNS are left out.
-      </small>
-    </section>
+    <div className="toolbar chips access-bar">
+      <Completion
+        label="Workload"
+        value={search}
+        names={screen.workloadChoices.map(({ name }) => name)}
+        placeholder="namespace/name"
+        onChange={setSearch}
+        onPick={open}
+      />
+      <SegmentedControl
+        label="Policies"
+        value={question.under}
+        onChange={(under) => update({ under })}
+        options={[
+          { value: 'applied', label: 'Now' },
+          { value: 'files', label: 'With these files', disabled: !screen.hasFiles },
+        ]}
+      />
+      <SegmentedControl
+        label="Distance"
+        value={String(question.hops)}
+        onChange={(hops) => update({ hops })}
+        options={[
+          { value: '1', label: 'One hop' },
+          { value: '2', label: 'Two hops' },
+        ]}
+      />
+      {hasPeriod && <RangeSelect />}
+    </div>
   )
 }
 
-function Guarantees({ screen, client }: { readonly screen: Screen; readonly client: string }): ReactNode {
-  const [, store] = useSession()
+type WorkloadHeaderProps = {
+  readonly screen: Screen
+  readonly workload: { readonly key: string; readonly name: string; readonly team: string | undefined }
+  readonly hrefOf: (workload: string) => string
+  readonly allow: () => void
+}
+
+const maxNeighbors = 8
+
+function WorkloadHeader({ screen, workload: { key, name, team }, hrefOf, allow }: WorkloadHeaderProps): ReactNode {
+  const { link } = useUrl()
+  const hasBuilder = useServer().data?.review === 'archive'
+  const [namespace = '', kind, rest] = key.split('/')
+  const neighbors = screen.workloadChoices.filter((one) => one.key !== key && one.key.startsWith(`${namespace}/`))
+  return (
+    <header className="workload-header">
+      <div className="row wrap">
+        <h2>{name}</h2>
+        <span className="muted spacer">
+          {rest !== undefined && [kind, team && `team ${team}`].filter(Boolean).join(', ')}
+        </span>
+        {hasBuilder && rest !== undefined && (
+          <>
+            <Link className="link" href={link('/policy', { show: 'policies', namespace })}>
+              Policies of {namespace}
+            </Link>
+            <Link className="link" href={link('/policy', { target: key })}>
+              Build policy
+            </Link>
+          </>
+        )}
+        <button
+          type="button"
+          className="button primary"
+          disabled={!screen.hasFiles}
+          aria-keyshortcuts="a"
+          onClick={allow}
+        >
+          <Plus /> Allow a connection
+        </button>
+      </div>
+      {neighbors.length > 0 && (
+        <Folded key={namespace} items={neighbors} limit={maxNeighbors}>
+          {(shown, more) => (
+            <nav className="row wrap muted" aria-label={`Other workloads of ${namespace}`}>
+              Also in {namespace}:
+              {shown.map((one) => (
+                <Link key={one.key} className="link" href={hrefOf(one.name)}>
+                  {one.name.slice(namespace.length + 1)}
+                </Link>
+              ))}
+              {more}
+            </nav>
+          )}
+        </Folded>
+      )}
+    </header>
+  )
+}
+
+type GuaranteesProps = {
+  readonly screen: Screen
+  readonly client: string
+  readonly decide: (decisions: readonly WordedDecision[]) => void
+}
+
+function Guarantees({ screen, client, decide }: GuaranteesProps): ReactNode {
   const [isAdding, setIsAdding] = useState(false)
   return (
     <section className="box padded stack tight" aria-label="Guarantees">
@@ -164,13 +287,13 @@ function Guarantees({ screen, client }: { readonly screen: Screen; readonly clie
       {screen.guarantees.length === 0 ? (
         <p className="muted">A guarantee names what must never connect. Every later review tests it.</p>
       ) : (
-        <GuaranteeList guarantees={screen.guarantees} />
+        <GuaranteeList screen={screen} />
       )}
       {isAdding && (
-        <PatternDialog
-          draft={{ verb: 'deny', pattern: `${client} -> ` }}
-          workloads={screen.workloads}
-          decide={(decision) => store.update((session) => withAllChecked(withDecision(session, decision)))}
+        <GuaranteeDialog
+          start={{ client, server: '', ports: '' }}
+          workloads={screen.workloadChoices}
+          decide={decide}
           onClose={() => setIsAdding(false)}
         />
       )}

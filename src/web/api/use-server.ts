@@ -16,6 +16,11 @@ export function useServer(): UseQueryResult<ServerRecord> {
   })
 }
 
+/** True for `policy review --web`. It has the sums of the flows that it has read, and no database to query. */
+export function useIsCheckout(): boolean {
+  return useServer().data?.review === 'checkout'
+}
+
 export function useTargets(): UseQueryResult<TargetList> {
   return useQuery({ queryKey: ['targets'], queryFn: () => bodyOf(api.GET('/api/v1/targets')), staleTime: 15_000 })
 }

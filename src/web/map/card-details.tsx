@@ -13,12 +13,11 @@ import {
   type Link,
   namespaceCardId,
 } from '#query/map/visible-graph'
-import { useServer } from '../api/use-server'
+import { useIsCheckout, useServer } from '../api/use-server'
 import { plural, printBytes, printCount } from '../parts/format'
 import { Panel } from '../parts/panel'
 import { Notice } from '../parts/states'
 import { EdgeVerdict } from '../parts/verdict'
-import { WorkloadPolicies } from '../policy/current-policies'
 import { useUrl } from '../shell/use-url'
 import { flowFilterOfCard } from './card-filter'
 import { ProblemBadge } from './edge-problem'
@@ -30,7 +29,12 @@ type CardProps = { readonly card: Card; readonly graph: Graph }
 
 export function CardDetails({ card, graph }: CardProps): ReactNode {
   const { link, update, params } = useUrl()
-  const hasFlows = useServer().data?.hasFlows === true
+  const { data: server } = useServer()
+  const isCheckout = useIsCheckout()
+  const hasFlows = server?.hasFlows === true && !isCheckout
+  const isPresent = card.role !== 'entry' && card.role !== 'absent'
+  // A token for some namespaces has no review, and so no page of a workload.
+  const hasPage = (card.kind === 'workload' || card.kind === 'pod') && isPresent && server?.review !== undefined
   return (
     <Panel
       title={card.name}
@@ -38,20 +42,18 @@ export function CardDetails({ card, graph }: CardProps): ReactNode {
       onClose={() => update({ select: null })}
     >
       <div className="row wrap">
-        {(card.kind === 'workload' || card.kind === 'pod') && (
-          <Anchor className="button" href={link('/policy', { target: card.id })}>
-            <ShieldCheck /> Build policy
+        {hasPage ? (
+          <Anchor className="button primary" href={link('/access', { workload: card.id })}>
+            <ShieldCheck /> Access
           </Anchor>
-        )}
-        {card.namespace !== null && card.role !== 'entry' && card.role !== 'absent' && (
-          <>
+        ) : (
+          card.namespace !== null &&
+          isPresent &&
+          !isCheckout && (
             <Anchor className="button" href={link('/policy', { show: 'policies', namespace: card.namespace })}>
               Policies
             </Anchor>
-            <Anchor className="button primary" href={link('/review', { find: card.namespace })}>
-              Review namespace
-            </Anchor>
-          </>
+          )
         )}
         {card.id === externalCardId && (
           <button type="button" className="button primary" onClick={() => update({ focus: card.id, select: null })}>
@@ -79,7 +81,6 @@ export function CardDetails({ card, graph }: CardProps): ReactNode {
         </button>
       </div>
       {card.kind === 'group' && <Members card={card} graph={graph} />}
-      {card.namespace !== null && card.kind !== 'service' && <WorkloadPolicies id={card.id} />}
       {card.kind === 'unattributed' && card.addresses.length > 0 && (
         <Notice>
           No pod matched this IP at flow time. A pod had the IP at another time, so Portolan does not attribute these

@@ -1,11 +1,12 @@
 /** Details of the selected link: its incidents, ports, history and policies. */
-import { Route, Rows3 } from 'lucide-react'
+import { Route, Rows3, ShieldCheck } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { Link as Anchor } from 'wouter'
 import { isHandshakeFailure } from '#flows/assess-health'
 import { anyWorkloadId, hasFailure, type MapEdge } from '#query/map/network-map'
 import type { Link } from '#query/map/visible-graph'
 import type { Question } from '#wire/dependency-record'
+import { useIsCheckout, useServer } from '../api/use-server'
 import { LatestFlowPolicy } from '../flows/flow-policy'
 import { AllowRule } from '../parts/allow-rule'
 import { explainParams } from '../parts/explain-link'
@@ -24,6 +25,7 @@ const maxRows = 100
 
 export function LinkDetails({ link: selected, cards }: Props): ReactNode {
   const { link, update } = useUrl()
+  const [isCheckout, hasReview] = [useIsCheckout(), useServer().data?.review !== undefined]
   const [from, to] = [selected.from, selected.to].map((end) => cards.find(({ id }) => id === end))
   const edge = selected.edges.find(hasFailure) ?? selected.edges[0]
   if (from === undefined || to === undefined || edge === undefined) return null
@@ -36,14 +38,16 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
   const isOpened = !isHandshakeFailure(edge.cause ?? 'dropped')
   const isSingle =
     from.kind !== 'namespace' && to.kind !== 'namespace' && (from.kind !== 'service' || from.role !== undefined)
-  const question = isSingle ? questionOf(from, to, edge) : undefined
+  const question = isSingle && !isCheckout ? questionOf(from, to, edge) : undefined
   const isDenied = edge.problem?.cause === 'denied' || (edge.policies?.length ?? 0) > 0
   const problems = new Map(selected.edges.flatMap(({ problem }) => (problem ? [[problem.message, problem]] : [])))
+  const hasRecords = selected.connections > 0 && !isCheckout
+  const workload = [to, from].find(({ kind, role }) => kind === 'workload' && role !== 'entry' && role !== 'absent')
   const policy = isSingle &&
     problems.size === 0 &&
     !isDenied &&
     from.role !== 'entry' &&
-    selected.connections > 0 &&
+    hasRecords &&
     edge.cause !== 'unresolved' &&
     (to.kind !== 'service' || to.addresses.length > 0) && (
       <LatestFlowPolicy
@@ -64,7 +68,7 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
       onClose={() => update({ select: null })}
     >
       <div className="row wrap">
-        {selected.connections > 0 && (
+        {hasRecords && (
           <Anchor className="button primary" href={link('/flows', { ...filter, view: 'records' })}>
             <Rows3 /> Flow records
           </Anchor>
@@ -77,6 +81,11 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
             <Route /> Explain
           </Anchor>
         )}
+        {workload && hasReview && (
+          <Anchor className="button" href={link('/access', { workload: workload.id })}>
+            <ShieldCheck /> Access of {workload.name}
+          </Anchor>
+        )}
       </div>
       {[...problems.values()].slice(0, 5).map((problem) => (
         <ProblemSection
@@ -85,7 +94,7 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
           hasRule={problem === edge.problem && isDenied && question?.source !== undefined}
         />
       ))}
-      {selected.connections > 0 && <LinkIncidents edges={selected.edges.filter((one) => !one.problem)} />}
+      {hasRecords && <LinkIncidents edges={selected.edges.filter((one) => !one.problem)} />}
       {isDenied && question && <AllowRule question={question} />}
       {edge.dropped > 0 && policy}
       <section>
@@ -139,9 +148,7 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
         ))}
         {selected.edges.length > maxRows && <p className="muted">and {selected.edges.length - maxRows} more</p>}
       </section>
-      {selected.connections > 0 && from.addresses.length + to.addresses.length > 0 && (
-        <TrafficSparkline filter={filter} />
-      )}
+      {hasRecords && from.addresses.length + to.addresses.length > 0 && <TrafficSparkline filter={filter} />}
       {edge.dropped === 0 && policy}
     </Panel>
   )

@@ -1,7 +1,7 @@
 /** The mode of the map, and its request. Without flows, the map opens on the declared dependencies. */
 import type { NetworkMap } from '#query/map/network-map'
 import { readMap } from '../api/read-map'
-import { useServer } from '../api/use-server'
+import { useIsCheckout, useServer } from '../api/use-server'
 import { selectionOf, useUrl } from '../shell/use-url'
 
 const modes = ['observed', 'declared', 'allowed', 'unused'] as const
@@ -10,7 +10,7 @@ export type MapMode = (typeof modes)[number]
 export function useMapMode(): { readonly mode: MapMode; readonly hasRange: boolean } {
   const hasFlows = useServer().data?.hasFlows === true
   const mode = modeOf(useUrl().params, hasFlows)
-  return { mode, hasRange: hasFlows && mode !== 'allowed' }
+  return useIsCheckout() ? { mode: 'observed', hasRange: false } : { mode, hasRange: hasFlows && mode !== 'allowed' }
 }
 
 type MapQuery = {

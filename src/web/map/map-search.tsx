@@ -7,7 +7,7 @@ import { parseIp } from '#base/ip'
 import type { NetworkMap } from '#query/map/network-map'
 import { type SearchMatch, searchMap } from '#query/map/search-map'
 import { api, pageOf } from '../api/client'
-import { useServer } from '../api/use-server'
+import { useIsCheckout, useServer } from '../api/use-server'
 import { useUrl } from '../shell/use-url'
 
 type Props = { readonly map: NetworkMap | undefined; readonly onPick: (match: SearchMatch) => void }
@@ -35,7 +35,8 @@ export function MapSearch({ map, onPick }: Props): ReactNode {
   const found = all.slice(0, maxResults)
   const [, navigate] = useLocation()
   const { link } = useUrl()
-  const target = explainable.test(text.trim()) ? text.trim() : undefined
+  const isCheckout = useIsCheckout()
+  const target = !isCheckout && explainable.test(text.trim()) ? text.trim() : undefined
   const explain = (): void => {
     if (target !== undefined)
       navigate(link('/path', { target: /^[^/]+\/(?!\/)/.test(target) ? `http://${target}` : target }))
@@ -107,7 +108,7 @@ function useServicesAt(ip: string): readonly string[] {
   const { data } = useQuery({
     queryKey: ['owners', ip],
     queryFn: () => pageOf(api.GET('/api/v1/addresses/{ip}/history', { params: { path: { ip } } })),
-    enabled: hasFlows && parseIp(ip) !== undefined,
+    enabled: !useIsCheckout() && hasFlows && parseIp(ip) !== undefined,
   })
   return (
     data?.items.filter(({ kind }) => kind === 'service').map(({ namespace, name }) => `${namespace}/Service/${name}`) ??

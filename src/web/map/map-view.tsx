@@ -5,14 +5,16 @@ import { Link } from 'wouter'
 import type { NetworkMap } from '#query/map/network-map'
 import type { SearchMatch } from '#query/map/search-map'
 import { type GraphOptions, visibleGraph } from '#query/map/visible-graph'
-import { useServer } from '../api/use-server'
+import { readMap } from '../api/read-map'
+import { useIsCheckout, useServer } from '../api/use-server'
 import { AddressHistory } from '../flows/address-history'
 import { Checkbox, LiveButton, SegmentedControl } from '../parts/controls'
 import { FilterChips, FilterControls } from '../parts/filter-bar'
 import { EmptyState, Notice, QueryResultView } from '../parts/states'
 import { Histogram, RangeSelect } from '../parts/time-range'
 import { UnusedRulesNotice } from '../policy/current-policies'
-import { useUrl } from '../shell/use-url'
+import { useSession } from '../review/session-store'
+import { type UrlChanges, useUrl } from '../shell/use-url'
 import { IncidentStrip } from '../top/top-view'
 import { CardDetails } from './card-details'
 import { LinkDetails } from './link-details'
@@ -29,7 +31,38 @@ const emptyHints: Readonly<Record<MapMode, string>> = {
 }
 
 export function MapView(): ReactNode {
-  const { link, params, filters, update } = useUrl()
+  return useIsCheckout() ? <RecordMap /> : <LiveMap />
+}
+
+/** The map of `policy review --web`, which has all flows that the review has read. */
+function RecordMap(): ReactNode {
+  const { params, update } = useUrl()
+  const [{ generation }] = useSession()
+  const map = useQuery({ queryKey: ['record-map', generation], queryFn: ({ signal }) => readMap({}, signal) })
+  return (
+    <>
+      <div className="toolbar">
+        <MapSearch map={map.data} onPick={(match) => update(selectionOfMatch(map.data, match))} />
+        <Checkbox label="DNS" isOn={params.has('dns')} onChange={(isOn) => update({ dns: isOn ? '1' : null })} />
+        <HubsCheckbox map={map.data} />
+        {params.has('focus') && (
+          <button type="button" className="link" onClick={() => update({ focus: null })}>
+            Show the whole map
+          </button>
+        )}
+        <span className="spacer" />
+        <span className="muted">All flows that the review has read</span>
+      </div>
+      <MapScope />
+      <QueryResultView query={map}>
+        {(loaded) => <MapBody map={loaded} mode="observed" height={655} emptyHint="The review has read no flows." />}
+      </QueryResultView>
+    </>
+  )
+}
+
+function LiveMap(): ReactNode {
+  const { params, filters, update } = useUrl()
   const { hasFlows = false, hasObjects = false } = useServer().data ?? {}
   const { mode, hasRange } = useMapMode()
   const [isLive, setLive] = useState(true)
@@ -42,24 +75,10 @@ export function MapView(): ReactNode {
         ? 3000
         : 20_000),
   })
-  const reveal = (match: SearchMatch): void => {
-    if (match.kind === 'namespace') {
-      update({ in: match.name, select: null, focus: null })
-      return
-    }
-    const { id } = match.node
-    const edges = map.data?.edges.filter(({ from, to }) => from === id || to === id) ?? []
-    update({
-      select: id,
-      focus: (map.data?.nodes.length ?? 0) > 30 ? id : null,
-      ...(edges.length > 0 && edges.every(({ port }) => port.startsWith('53/')) && { dns: '1' }),
-      in: null,
-    })
-  }
   const hasStrip = mode === 'observed' && !params.has('in') && !params.has('namespace')
   const chips = [Object.keys(filters).length > 0 || params.has('focus'), params.has('in') || params.has('hide')]
   // The height of the map in a window of 1280 × 800. The layout never depends on the real window.
-  const height = 655 - (mode === 'observed' ? 80 : 0) - (hasStrip ? 86 : 0) - 40 * chips.filter(Boolean).length
+  const height = 655 - (mode === 'observed' ? 80 : 0) - (hasStrip ? 16 : 0) - 40 * chips.filter(Boolean).length
   const needsObjects = 'Start the broker with --watch-cluster or --from to evaluate policies'
   return (
     <>
@@ -95,7 +114,7 @@ export function MapView(): ReactNode {
             },
           ]}
         />
-        <MapSearch map={map.data} onPick={reveal} />
+        <MapSearch map={map.data} onPick={(match) => update(selectionOfMatch(map.data, match))} />
         <FilterControls key={mode} only={mode === 'observed' ? undefined : 'namespace'} />
         {(mode !== 'declared' || hasFlows) && (
           <Checkbox label="DNS" isOn={params.has('dns')} onChange={(isOn) => update({ dns: isOn ? '1' : null })} />
@@ -107,9 +126,7 @@ export function MapView(): ReactNode {
             onChange={(isOn) => update({ services: isOn ? '1' : null })}
           />
         )}
-        {((map.data?.nodes.length ?? 0) > 30 || (map.data?.edges.length ?? 0) > 30) && (
-          <Checkbox label="Hubs" isOn={params.has('hubs')} onChange={(isOn) => update({ hubs: isOn ? '1' : null })} />
-        )}
+        <HubsCheckbox map={map.data} />
         <span className="spacer" />
         {hasRange ? (
           <RangeSelect />
@@ -119,26 +136,7 @@ export function MapView(): ReactNode {
         {mode === 'observed' && <LiveButton isOn={isLive} onChange={setLive} />}
       </div>
       <FilterChips only={mode === 'observed' ? undefined : 'namespace'} />
-      {(params.has('in') || params.has('hide')) && (
-        <div className="toolbar chips">
-          {params.has('in') && (
-            <>
-              <button type="button" className="link" onClick={() => update({ in: null, select: null, focus: null })}>
-                ← All namespaces
-              </button>
-              <h2>{params.get('in')}</h2>
-              <Link className="link" href={link('/review', { find: params.get('in') })}>
-                Review for default deny
-              </Link>
-            </>
-          )}
-          {params.has('hide') && (
-            <button type="button" className="link" onClick={() => update({ hide: null })}>
-              Show hidden cards
-            </button>
-          )}
-        </div>
-      )}
+      <MapScope />
       {hasStrip && map.data && <IncidentStrip />}
       {mode === 'unused' && <UnusedRulesNotice />}
       <QueryResultView query={map}>
@@ -149,9 +147,58 @@ export function MapView(): ReactNode {
   )
 }
 
-type BodyProps = { readonly map: NetworkMap; readonly mode: MapMode; readonly height: number }
+function selectionOfMatch(map: NetworkMap | undefined, match: SearchMatch): UrlChanges {
+  if (match.kind === 'namespace') return { in: match.name, select: null, focus: null }
+  const { id } = match.node
+  const edges = map?.edges.filter(({ from, to }) => from === id || to === id) ?? []
+  return {
+    select: id,
+    focus: (map?.nodes.length ?? 0) > 30 ? id : null,
+    ...(edges.length > 0 && edges.every(({ port }) => port.startsWith('53/')) && { dns: '1' }),
+    in: null,
+  }
+}
 
-function MapBody({ map, mode, height }: BodyProps): ReactNode {
+function HubsCheckbox({ map }: { readonly map: NetworkMap | undefined }): ReactNode {
+  const { params, update } = useUrl()
+  if (map === undefined || (map.nodes.length <= 30 && map.edges.length <= 30)) return null
+  return <Checkbox label="Hubs" isOn={params.has('hubs')} onChange={(isOn) => update({ hubs: isOn ? '1' : null })} />
+}
+
+/** The way back from one namespace, and from hidden cards. */
+function MapScope(): ReactNode {
+  const { link, params, update } = useUrl()
+  if (!params.has('in') && !params.has('hide')) return null
+  return (
+    <div className="toolbar chips">
+      {params.has('in') && (
+        <>
+          <button type="button" className="link" onClick={() => update({ in: null, select: null, focus: null })}>
+            ← All namespaces
+          </button>
+          <h2>{params.get('in')}</h2>
+          <Link className="link" href={link('/review', { find: params.get('in') })}>
+            Review for default deny
+          </Link>
+        </>
+      )}
+      {params.has('hide') && (
+        <button type="button" className="link" onClick={() => update({ hide: null })}>
+          Show hidden cards
+        </button>
+      )}
+    </div>
+  )
+}
+
+type BodyProps = {
+  readonly map: NetworkMap
+  readonly mode: MapMode
+  readonly height: number
+  readonly emptyHint?: string
+}
+
+function MapBody({ map, mode, height, emptyHint = emptyHints[mode] }: BodyProps): ReactNode {
   const { params, update } = useUrl()
   // Serialize the options, so that a change of the selected card does not recompute the graph.
   const options = JSON.stringify({
@@ -165,7 +212,7 @@ function MapBody({ map, mode, height }: BodyProps): ReactNode {
     showsDns: params.has('dns'),
     showsServices: params.has('services'),
   } satisfies GraphOptions)
-  const incidents = useIncidents(mode === 'observed' && map.nodes.length > 30)
+  const incidents = useIncidents(!useIsCheckout() && mode === 'observed' && map.nodes.length > 30)
   const graph = useMemo(() => visibleGraph(map, JSON.parse(options), incidents), [map, options, incidents])
   const card = graph.cards.find(({ id }) => id === params.get('select'))
   const link = graph.links.find(({ id }) => id === params.get('select'))
@@ -185,7 +232,7 @@ function MapBody({ map, mode, height }: BodyProps): ReactNode {
       ))}
       <div className="split">
         {graph.cards.length === 0 ? (
-          <EmptyState title="Nothing to draw">{emptyHints[mode]}</EmptyState>
+          <EmptyState title="Nothing to draw">{emptyHint}</EmptyState>
         ) : (
           <MapDrawing
             key={options}

@@ -79,7 +79,7 @@ function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isC
         {guarantees.length > 0 && (
           <section className="box padded stack tight" aria-label="Guarantees">
             <h2>Guarantees</h2>
-            <GuaranteeList guarantees={guarantees} />
+            <GuaranteeList screen={screen} />
           </section>
         )}
       </div>

@@ -4,7 +4,6 @@ import { Link } from 'wouter'
 import { pluralize } from '#base/text'
 import type { InboxCard } from '#query/inbox/list-cards'
 import type { NamespaceRow } from '#query/inbox/list-stages'
-import { useServer } from '../api/use-server'
 import { Folded } from '../parts/folded'
 import { useSession } from '../review/session-store'
 import type { Screen } from '../review/use-review'
@@ -26,7 +25,6 @@ export function StageTable({
   afterLabel,
 }: Props): ReactNode {
   const [, store] = useSession()
-  const hasPolicyView = useServer().data?.review === 'archive'
   const later = new Map(after?.namespaces.map(({ name, files }) => [name, files]))
   const rankOf = ({ stage }: NamespaceRow): number => Number(stage === 'open') + 2 * Number(stage === 'enforce')
   const close = (name: string): void => store.update((session) => ({ ...session, start: [...start, name] }))
@@ -63,13 +61,9 @@ export function StageTable({
                 {shown.map(({ name, owner, stage, state, waiting, applied }) => (
                   <tr key={name}>
                     <td>
-                      {hasPolicyView ? (
-                        <Link className="link" href={`/policy?show=policies&namespace=${name}`}>
-                          {name}
-                        </Link>
-                      ) : (
-                        <b>{name}</b>
-                      )}
+                      <Link className="link" href={`/access?namespace=${name}`}>
+                        {name}
+                      </Link>
                     </td>
                     <td className="not-narrow">{owner}</td>
                     <td>

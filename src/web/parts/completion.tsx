@@ -10,6 +10,7 @@ type Props = {
   /** Gets the focus when its dialog opens. */
   readonly starts?: boolean
   readonly onChange: (value: string) => void
+  /** Gets the chosen suggestion. Enter alone chooses the first, or the typed text if there is none. */
   readonly onPick?: (name: string) => void
 }
 
@@ -19,7 +20,7 @@ export function Completion({ label, value, names, placeholder, starts, onChange,
   const typed = value.trim().toLowerCase()
   const items = names
     .filter((name) => name.toLowerCase().includes(typed))
-    .toSorted((a, b) => Number(b.toLowerCase().startsWith(typed)) - Number(a.toLowerCase().startsWith(typed)))
+    .toSorted((a, b) => rankOf(a.toLowerCase(), typed) - rankOf(b.toLowerCase(), typed))
     .slice(0, maxSuggestions)
   const combobox = useCombobox({
     items,
@@ -27,13 +28,19 @@ export function Completion({ label, value, names, placeholder, starts, onChange,
     selectedItem: null,
     onSelectedItemChange: ({ selectedItem }) => selectedItem && (onPick ?? onChange)(selectedItem),
   })
-  const isShown = combobox.isOpen && items.length > 0
+  // A list with only the typed name would cover the form for nothing.
+  const isShown = combobox.isOpen && items.some((item) => item !== value)
   return (
     <div className="field menu completion">
       {/* biome-ignore lint/a11y/noLabelWithoutControl: the props name the control */}
       <label {...combobox.getLabelProps()}>{label}</label>
       <input
-        {...combobox.getInputProps({ onChange: (event) => onChange(event.currentTarget.value) })}
+        {...combobox.getInputProps({
+          onChange: (event) => onChange(event.currentTarget.value),
+          onKeyDown({ key }) {
+            if (key === 'Enter' && combobox.highlightedIndex < 0 && typed !== '') onPick?.(items[0] ?? value.trim())
+          },
+        })}
         placeholder={placeholder}
         spellCheck={false}
         data-starts={starts ? '' : undefined}
@@ -52,4 +59,11 @@ export function Completion({ label, value, names, placeholder, starts, onChange,
       </ul>
     </div>
   )
+}
+
+/** The exact name comes first, then that name in any namespace, and then the names that start with the text. */
+function rankOf(name: string, typed: string): number {
+  if (name === typed) return 0
+  if (name.endsWith(`/${typed}`)) return 1
+  return name.startsWith(typed) ? 2 : 3
 }

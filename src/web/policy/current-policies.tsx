@@ -8,8 +8,6 @@ import { useServer } from '../api/use-server'
 import { Notice } from '../parts/states'
 import { type TimeRange, useUrl } from '../shell/use-url'
 
-const maxPods = 10
-
 /** With a range, the result also has the usage of each rule. */
 export function usePolicies(query: Partial<TimeRange>): UseQueryResult<PolicyList> {
   const enabled = useServer().data?.hasObjects === true
@@ -18,29 +16,6 @@ export function usePolicies(query: Partial<TimeRange>): UseQueryResult<PolicyLis
     queryFn: (): Promise<PolicyList> => bodyOf(api.GET('/api/v1/policies', { params: { query } })),
     enabled,
   })
-}
-
-export function WorkloadPolicies({ id }: { readonly id: string }): ReactNode {
-  const workload = usePolicies({}).data?.workloads.find((one) => one.id === id)
-  if (workload === undefined) return null
-  const { ingress, egress, pods } = workload
-  const describe = ({ isIsolated, policies }: typeof ingress): string =>
-    policies.length === 0
-      ? 'open, no known policy'
-      : `${isIsolated ? 'isolated by' : 'not fully isolated by'} ${policies.join(', ')}`
-  return (
-    <section>
-      <h3>Policies</h3>
-      <p>Ingress: {describe(ingress)}</p>
-      <p>Egress: {describe(egress)}</p>
-      {pods.length > 0 && (
-        <small>
-          Pods: {pods.slice(0, maxPods).join(', ')}
-          {pods.length > maxPods && ` and ${pods.length - maxPods} more`}
-        </small>
-      )}
-    </section>
-  )
 }
 
 export function UnusedRulesNotice(): ReactNode {

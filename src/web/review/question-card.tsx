@@ -20,15 +20,18 @@ import { cardTone } from './section-tone'
 import { chosenOf, isAnswered, withAnswer, withRowToggled, withSkipped } from './session'
 import { useSession } from './session-store'
 import { useKeys } from './use-keys'
+import type { Screen } from './use-review'
+import { ViolationButtons } from './violation-buttons'
 
 type QuestionCardProps = {
   readonly card: InboxCard
-  readonly canDecide: boolean
+  readonly screen: Screen
   readonly moveOn: () => void
   readonly editPattern: (pattern: string) => void
 }
 
-export function QuestionCard({ card, canDecide, moveOn, editPattern }: QuestionCardProps): ReactNode {
+export function QuestionCard({ card, screen, moveOn, editPattern }: QuestionCardProps): ReactNode {
+  const canDecide = screen.hasFiles
   const { id, title, owners, facts, rows, moreRows, calendar, client } = card
   const [session, store] = useSession()
   const chosen = chosenOf(session)
@@ -116,6 +119,7 @@ export function QuestionCard({ card, canDecide, moveOn, editPattern }: QuestionC
         {changed.size > 0 && selected.length === 0 && answers.length > 0 && (
           <b role="status">The rows that you changed keep their answers. These buttons answer the other rows.</b>
         )}
+        {card.violation && canDecide && <ViolationButtons screen={screen} violation={card.violation} />}
         <CardAnswers
           answers={answers.map((answer) => withRisksOnRows(card, answer, selected.length > 0 ? selected : rows))}
           chosen={chosen}
@@ -185,7 +189,7 @@ function Evidence({ card: { connections, client } }: Pick<QuestionCardProps, 'ca
         </Link>
       )}
       {client !== null && (
-        <Link className="button" href={link('/access', { workload: client.workload, under: 'applied' })}>
+        <Link className="button" href={link('/access', { workload: client.workload })}>
           Its access
         </Link>
       )}

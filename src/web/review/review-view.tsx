@@ -2,10 +2,12 @@
 import { List, Plus, Settings2, Undo2 } from 'lucide-react'
 import { type ReactNode, useEffect, useLayoutEffect, useState } from 'react'
 import { pluralize } from '#base/text'
+import { ChangeDialog, type ChangeDraft } from '../access/change-dialog'
+import { fieldsOfPattern } from '../access/connection-fields'
 import { useServer } from '../api/use-server'
 import { Notice } from '../parts/states'
 import { useUrl } from '../shell/use-url'
-import { PatternDialog, type PatternDraft } from './pattern-dialog'
+import { GuaranteeDialog } from './guarantee-dialog'
 import { type CardListOptions, hasId, isRefused, placeInReview, withUnexplainedFirst } from './place-in-review'
 import { QuestionCard } from './question-card'
 import { QuestionList } from './question-list'
@@ -31,11 +33,13 @@ export function ReviewView(): ReactNode {
 }
 
 const summaryId = 'summary'
+const noConnection = { client: '', server: '', ports: '' }
 
 function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurrent: boolean }): ReactNode {
   const [session, store] = useSession()
   const { params, update } = useUrl()
-  const [draft, setDraft] = useState<PatternDraft>()
+  const [draft, setDraft] = useState<ChangeDraft>()
+  const [showsGuarantee, setShowsGuarantee] = useState(false)
   const [showsScope, setShowsScope] = useState(false)
   const [showsList, setShowsList] = useState(false)
   const listing = { search: params.get('find') ?? '', isByOwner: params.get('by') === 'owner' }
@@ -69,9 +73,9 @@ function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurr
     const next = current?.isOptional ? following.find(({ section }) => section === current.section) : undefined
     show(next?.id ?? null)
   }
-  const decide = (decision: WordedDecision): void => {
-    store.update((one) => withDecision(one, decision))
-    if (decision.saw !== undefined) moveOn()
+  const decide = (decisions: readonly WordedDecision[]): void => {
+    store.update((one) => decisions.reduce(withDecision, one))
+    if (decisions.some(({ saw }) => saw !== undefined)) moveOn()
   }
   const undo = (decisions: UndoStep | undefined): void => {
     if (decisions === undefined) return
@@ -86,8 +90,8 @@ function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurr
     const next = listed[position < 0 && offset < 0 ? listed.length - 1 : position + offset]
     if (next !== undefined || offset > 0) show(next?.id ?? summaryId)
   }
-  const addPattern = screen.hasFiles ? (): void => setDraft({ verb: 'allow', pattern: '' }) : undefined
-  useKeys({ u: () => undo(steps.at(-1)), p: addPattern, j: () => step(1), k: () => step(-1) })
+  const allow = screen.hasFiles ? (): void => setDraft({ action: 'allow', ...noConnection }) : undefined
+  useKeys({ u: () => undo(steps.at(-1)), p: allow, j: () => step(1), k: () => step(-1) })
 
   const decided = steps.length
   const answered = session.written?.answers ?? decided
@@ -110,8 +114,11 @@ function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurr
         <button type="button" className="button" disabled={decided === 0} onClick={() => undo(steps.at(-1))}>
           <Undo2 /> Undo <kbd>u</kbd>
         </button>
-        <button type="button" className="button" disabled={addPattern === undefined} onClick={addPattern}>
-          <Plus /> Pattern <kbd>p</kbd>
+        <button type="button" className="button" disabled={allow === undefined} onClick={allow}>
+          <Plus /> Allow a connection <kbd>p</kbd>
+        </button>
+        <button type="button" className="button" disabled={!screen.hasFiles} onClick={() => setShowsGuarantee(true)}>
+          <Plus /> State a guarantee
         </button>
         <button type="button" className="button" onClick={() => setShowsScope(true)}>
           <Settings2 /> Scope
@@ -147,9 +154,11 @@ function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurr
               <QuestionCard
                 key={current.id}
                 card={current}
-                canDecide={screen.hasFiles}
+                screen={screen}
                 moveOn={moveOn}
-                editPattern={(pattern) => setDraft({ verb: 'allow', pattern, saw: current.subjects[0] })}
+                editPattern={(pattern) =>
+                  setDraft({ action: 'allow', ...fieldsOfPattern(pattern), saw: current.subjects[0] })
+                }
               />
               <small className="key-help">
                 <kbd>t</kbd> takes the proposal, <kbd>e</kbd> goes to the rows, <kbd>r</kbd> adds a reason, and{' '}
@@ -160,7 +169,20 @@ function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurr
         </div>
       </div>
       {draft && (
-        <PatternDialog draft={draft} workloads={screen.workloads} decide={decide} onClose={() => setDraft(undefined)} />
+        <ChangeDialog
+          draft={draft}
+          workloads={screen.workloadChoices}
+          decide={decide}
+          onClose={() => setDraft(undefined)}
+        />
+      )}
+      {showsGuarantee && (
+        <GuaranteeDialog
+          start={noConnection}
+          workloads={screen.workloadChoices}
+          decide={decide}
+          onClose={() => setShowsGuarantee(false)}
+        />
       )}
       {showsScope && <ScopeDialog screen={screen} onClose={() => setShowsScope(false)} />}
     </>

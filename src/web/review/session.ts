@@ -1,13 +1,20 @@
 /** The user's decisions in a review. They are kept in the browser, and the server proves them in rounds. */
 import { groupBy } from '#base/group-by'
 import { looksLikePattern } from '#policies/patterns/parse-pattern'
+import type { ConnectionChange } from '#query/inbox/access/access-change'
 import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
 import type { InboxCard } from '#query/inbox/list-cards'
 import type { Refusal, SessionDecision, SessionScope } from '#query/inbox/prove-session'
 import type { ListedAnswer } from '#query/inbox/word-saved-answers'
 
 /** `title` and `text` are the words of its question and its choice. The decisions of one answer have the same `step`. */
-export type WordedDecision = SessionDecision & { readonly title: string; readonly text: string; readonly step?: string }
+export type WordedDecision = SessionDecision & {
+  readonly title: string
+  readonly text: string
+  readonly step?: string
+  /** Set if it allows, blocks or removes one connection. */
+  readonly change?: ConnectionChange
+}
 
 export type MadeDecision = WordedDecision & { readonly round: number }
 
@@ -124,6 +131,11 @@ export function withDecision(session: BrowserSession, decision: WordedDecision):
     refused: session.refused.filter((one) => !isAboutSame(one.decision, decision)),
     written: undefined,
   }
+}
+
+/** Adds decisions that are checked at once, after all earlier ones. A later change can so reverse an earlier one. */
+export function withOwnRound(session: BrowserSession, decisions: readonly WordedDecision[]): BrowserSession {
+  return withAllChecked(decisions.reduce(withDecision, withAllChecked(session)))
 }
 
 export function withSkipped(session: BrowserSession, id: string): BrowserSession {

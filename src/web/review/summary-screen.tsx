@@ -1,6 +1,6 @@
 /** The last screen of a review: what the files gain and cost, their diff, and how they get into the cluster. */
 import { Download, GitPullRequest, Save } from 'lucide-react'
-import { type ReactNode, useEffect, useRef, useState } from 'react'
+import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react'
 import { Link } from 'wouter'
 import { pluralize } from '#base/text'
 import type { ReviewFilesRecord } from '#wire/cluster-review-record'
@@ -11,7 +11,7 @@ import { Folded } from '../parts/folded'
 import { Notice } from '../parts/states'
 import { BlockList, Lines } from './block-list'
 import { ExposureFigures } from './exposure-figures'
-import { FileChanges } from './file-changes'
+import { AccessLineChanges, FileChanges, isOfAccessFile } from './file-changes'
 import { PullRequestDialog } from './pull-request-dialog'
 import { ReplayTable } from './replay-table'
 import { RefreshButton } from './review-frame'
@@ -58,6 +58,7 @@ export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
       )}
       {hasFiles && <Actions key={generation} screen={screen} files={files.data} isLoading={files.isPending} />}
       {files.error && <Notice tone="bad">{files.error.message}</Notice>}
+      {files.data && <Changes changes={files.data.changes} />}
       {screen.waitingCount > 0 && (
         <Link className="link wraps" href="/waiting">
           {pluralize(screen.waitingCount, 'connection waits', 'connections wait')} for an owner. Send each team its
@@ -88,11 +89,6 @@ export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
           <BlockList blocks={apply} />
         </Part>
       )}
-      {files.data && files.data.changes.length > 0 && (
-        <Part heading={`Changed files (${files.data.changes.length})`}>
-          <FileChanges changes={files.data.changes} />
-        </Part>
-      )}
       {written && (
         <Part heading={`Written files (${written.paths.length})`}>
           <Lines lines={written.paths} limit={maxWritten} />
@@ -110,6 +106,25 @@ function Part({ heading, children }: { readonly heading: string; readonly childr
       <h2>{heading}</h2>
       {children}
     </section>
+  )
+}
+
+function Changes({ changes }: Pick<ReviewFilesRecord, 'changes'>): ReactNode {
+  const ofAccess = useMemo(() => changes.filter(isOfAccessFile), [changes])
+  const others = changes.filter((change) => !isOfAccessFile(change))
+  return (
+    <>
+      {ofAccess.length > 0 && (
+        <Part heading="Changed access">
+          <AccessLineChanges changes={ofAccess} />
+        </Part>
+      )}
+      {others.length > 0 && (
+        <Part heading={`${ofAccess.length > 0 ? 'Other changed files' : 'Changed files'} (${others.length})`}>
+          <FileChanges changes={others} />
+        </Part>
+      )}
+    </>
   )
 }
 

@@ -1,5 +1,6 @@
 /** One row of a question's table. In a large table it is one line, and only the current row has its details below it. */
 import type { ReactNode } from 'react'
+import { Link } from 'wouter'
 import { joinWithLimit } from '#base/text'
 import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
 import type { InboxCard } from '#query/inbox/list-cards'
@@ -93,13 +94,20 @@ export function TableRow({
 }
 
 function RowFacts({ card, row, split }: Pick<TableRowProps, 'card' | 'row' | 'split'>): ReactNode {
-  const { seen, notes, parts } = row
+  const { seen, notes, parts, client } = row
   const lines = [...(seen !== null && card.section !== 'usual' ? [seen] : []), ...new Set(notes)]
   return (
     <>
       {lines.map((line) => (
         <small key={line}>{line}</small>
       ))}
+      {client !== null && card.client === null && (
+        <small>
+          <Link className="link" href={`/access?workload=${encodeURIComponent(client)}`}>
+            Access of {client}
+          </Link>
+        </small>
+      )}
       {parts.length > 0 && (
         <div>
           <button type="button" className="link" onClick={split}>

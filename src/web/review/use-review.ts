@@ -1,11 +1,14 @@
 /** The server's answers about the checked decisions. */
 import {
   keepPreviousData,
+  skipToken,
   type UseMutationResult,
   type UseQueryResult,
   useMutation,
   useQuery,
 } from '@tanstack/react-query'
+import { type ConnectionChange, patternOfConnection } from '#query/inbox/access/access-change'
+import type { ChangePreview } from '#query/inbox/access/preview-change'
 import type { AccessQuestion, OpenAccess } from '#query/inbox/describe-access'
 import type { Refusal, SessionDecision } from '#query/inbox/prove-session'
 import type { CheckoutScreen } from '#query/inbox/unwritable-screen'
@@ -13,7 +16,15 @@ import type { ClusterReviewRequest, ReviewFilesRecord, WrittenFiles } from '#wir
 import { ApiError, api, bodyOf } from '../api/client'
 import type { TimeRange } from '../shell/use-url'
 import type { LoadedFiles } from './load-files'
-import { type BrowserSession, checkedOf, stepsOf, withoutDecisions, withRefusal } from './session'
+import {
+  type BrowserSession,
+  checkedOf,
+  stepsOf,
+  type WordedDecision,
+  withOwnRound,
+  withoutDecisions,
+  withRefusal,
+} from './session'
 import { type SessionStore, useSession } from './session-store'
 
 export type Screen = CheckoutScreen & { readonly readAt: string }
@@ -116,6 +127,30 @@ export function useAccess(
       return (await bodyOf(api.POST('/api/v1/cluster-review/access', { params: { query }, body }))) as OpenAccess
     },
     placeholderData: keepPreviousData,
+    staleTime,
+  })
+}
+
+/** Asks what these decisions would do. The server keeps their proof, so the check after the confirmation is quick. */
+export function useChangePreview(
+  change: ConnectionChange | undefined,
+  decisions: readonly WordedDecision[],
+): UseQueryResult<ChangePreview> {
+  const [session, store] = useSession()
+  const rounds = roundsOf(withOwnRound(session, decisions))
+  const query = change && { action: change.action, pattern: patternOfConnection(change) }
+  return useQuery({
+    queryKey: ['review-change', keyOf(session, rounds), query],
+    queryFn:
+      query === undefined
+        ? skipToken
+        : () =>
+            bodyOf(
+              api.POST('/api/v1/cluster-review/preview', {
+                params: { query },
+                body: requestOf(store, session, rounds),
+              }),
+            ),
     staleTime,
   })
 }

@@ -21,7 +21,7 @@ export type View = {
   readonly title: string
   readonly Page: ComponentType
   /** What the server must offer: the home page, a review or none, or more than the review of a checkout. */
-  readonly needs: 'overview' | 'review' | 'noReview' | 'traffic'
+  readonly needs: 'overview' | 'review' | 'noReview' | 'traffic' | 'nothing'
   /** Set if it opens only from another view. */
   readonly isDetail?: boolean
 }
@@ -32,7 +32,7 @@ const views: readonly View[] = [
   { path: '/waiting', tab: 'Review', title: 'Waiting', Page: WaitingView, needs: 'review' },
   // A token for some namespaces has no review, and this page says how to run one.
   { path: '/review', tab: 'Review', title: 'Review', Page: PolicyView, needs: 'noReview' },
-  { path: '/map', tab: 'Traffic', title: 'Map', Page: MapView, needs: 'traffic' },
+  { path: '/map', tab: 'Traffic', title: 'Map', Page: MapView, needs: 'nothing' },
   { path: '/flows', tab: 'Traffic', title: 'Flows', Page: FlowsView, needs: 'traffic' },
   { path: '/access', tab: 'Traffic', title: 'Access', Page: AccessView, needs: 'review' },
   { path: '/policy', tab: 'Traffic', title: 'Policies', Page: PolicyView, needs: 'traffic', isDetail: true },
@@ -48,6 +48,7 @@ export function viewsOf(server: ServerRecord | undefined): readonly View[] {
     review: server.review !== undefined,
     noReview: server.review === undefined,
     traffic: server.review !== 'checkout',
+    nothing: true,
   }
   return views.filter(({ needs }) => offers[needs])
 }

@@ -1,6 +1,6 @@
 /** What is failing, what changed and who sends the most: as a part of the Problems page, and as a strip above the map. */
 
-import type { ReactNode } from 'react'
+import { type ReactNode, useState } from 'react'
 import { Link } from 'wouter'
 import { printRef } from '#base/finding'
 import { printShare } from '#flows/health-text'
@@ -93,10 +93,14 @@ function useIncidentProblems(): readonly ProblemRecord[] {
 
 type Card = Pick<Item, 'status' | 'tone' | 'text' | 'time'> & { readonly title: string; readonly href: string }
 
-/** One card for each cause: the problems that `check` finds, then the failures that none of them explains, then changes. */
+/**
+ * One line with each cause: the problems that `check` finds, then the failures that none of them explains, then changes.
+ * It unfolds into a card for each.
+ */
 export function IncidentStrip(): ReactNode {
   const { link } = useUrl()
   const { data, error } = useTop()
+  const [isUnfolded, setUnfolded] = useState(false)
   const problems = useIncidentProblems()
   const lists = data && listsOf(data)
   const failing = lists?.failing ?? []
@@ -129,23 +133,28 @@ export function IncidentStrip(): ReactNode {
     (a, b) => Number(a.tone === 'plain') - Number(b.tone === 'plain'),
   )
   return (
-    <section className="incidents" aria-label="Incidents">
-      {cards.slice(0, 5).map(({ href, title, text, tone, status, time }) => (
+    <section className={`incidents ${isUnfolded ? '' : 'folded'}`} aria-label="Incidents">
+      {cards.slice(0, isUnfolded ? 5 : 3).map(({ href, title, text, tone, status, time }) => (
         <Link
           key={`${title} ${status} ${href} ${text.slice(0, 20)}`}
           className="box"
           href={href}
           title={`${title}: ${text}`}
         >
-          <small className="clip">
-            <span className={`badge ${tone}`}>{status}</span> {time}
+          <small className="clip status">
+            <span className={`badge ${tone}`}>{status}</span> {isUnfolded && time}
           </small>
           <b className="clip">{title}</b>
-          <small className="summary-line">{text}</small>
+          {isUnfolded && <small className="summary-line">{text}</small>}
         </Link>
       ))}
       {cards.length === 0 && (
         <p className="muted">{error?.message ?? (data && 'No failures or changes were recorded in this range.')}</p>
+      )}
+      {cards.length > 0 && (
+        <button type="button" className="link" aria-expanded={isUnfolded} onClick={() => setUnfolded(!isUnfolded)}>
+          {isUnfolded ? 'Less' : cards.length > 3 ? `${Math.min(cards.length, 5) - 3} more` : 'Details'}
+        </button>
       )}
       <Link className="link" href={link('/checks')}>
         All

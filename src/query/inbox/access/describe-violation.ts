@@ -1,0 +1,47 @@
+/** What a person can do in the browser about a guarantee that the files violate. */
+
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { judgeGuarantee, statesOfReview } from '#policies/assessment/judge-guarantees'
+import { isWithinPattern } from '#policies/patterns/pattern-scope'
+import { patternEndOf, patternPortsOf } from '#policies/review/allowed-steps'
+import type { QuestionItem } from '#policies/review/questions/question'
+import type { Connection } from './access-change'
+import { connectionOf } from './list-rows'
+
+export type Violation = {
+  /** The pattern of the guarantee. */
+  readonly guarantee: string
+  /** A forbidden connection that the files allow. */
+  readonly connection: Connection
+  /** Unset if an exception for that connection would leave nothing of the guarantee. */
+  readonly canExcept: boolean
+  /** Unset if no rule admits the connection, because both ends are open. */
+  readonly hasRules: boolean
+  /** The namespaces of its ends that have no default deny, and that the review can close. */
+  readonly openNamespaces: readonly string[]
+  /** The lines that state the guarantee. */
+  readonly places: readonly string[]
+}
+
+export function describeViolation(assessment: ClusterAssessment, item: QuestionItem | undefined): Violation | null {
+  const situation = item?.facts[0]
+  if (item === undefined || situation?.kind !== 'guarantee-violated' || situation.state !== 'files') return null
+  const stated = assessment.decisions.patterns.find(({ id }) => id === item.id)
+  const verdict = stated && judgeGuarantee(assessment, stated, statesOfReview(assessment))
+  if (stated === undefined || verdict?.kind !== 'violated') return null
+  const { inventory } = assessment
+  const { client, server, ports } = verdict.example
+  const pattern = {
+    client: patternEndOf(inventory, client) ?? stated.pattern.client,
+    server: patternEndOf(inventory, server) ?? stated.pattern.server,
+    ports: patternPortsOf(ports) ?? stated.pattern.ports,
+  }
+  return {
+    guarantee: stated.text,
+    connection: connectionOf(pattern),
+    canExcept: !isWithinPattern(inventory, stated.pattern, pattern),
+    hasRules: item.rules.length > 0,
+    openNamespaces: situation.openNamespaces,
+    places: situation.places,
+  }
+}

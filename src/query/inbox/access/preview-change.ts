@@ -1,0 +1,133 @@
+/** What a change of one connection would do, for the user to read before confirming it. */
+
+import { groupBy } from '#base/group-by'
+import { compareText } from '#base/text'
+import { printDay } from '#flows/instant'
+import type { PortRanges } from '#network/policy/evaluate/connection-set'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { overlapsNeed } from '#policies/decisions/stated-patterns'
+import { countSuccesses, countUse } from '#policies/needs/count-use'
+import { isDeclared, isRecorded, type Need, sides } from '#policies/needs/need'
+import { isPods, type Pattern } from '#policies/patterns/pattern'
+import { includesUnderAnyName, namesOwner } from '#policies/patterns/pattern-scope'
+import { intersectPorts, portsOfPattern, subtractPorts, unitePorts } from '#policies/patterns/port-sets'
+import { findExample } from '#policies/reach/find-example'
+import type { PathStep } from '#policies/reach/find-paths'
+import { populationOf } from '#policies/reach/population'
+import { needsOfStep, pathsAround, titleAt } from '#policies/review/allowed-steps'
+import type { ClusterReview } from '#policies/review/review-cluster'
+import { counted, firstLines } from '#policies/words/phrases'
+import type { AccessAction } from './access-change'
+import { wordDeclarations, wordPorts } from './list-rows'
+
+export type ChangeQuestion = { readonly action: AccessAction; readonly pattern: Pattern }
+
+export type ChangePreview = {
+  /** Whether recorded traffic has used the connection, and what declares it. */
+  readonly traffic: readonly string[]
+  /** Why the change cannot be made. The fields below are then empty. */
+  readonly refusal: string | null
+  /** The connections outside the pattern that gain or lose access. */
+  readonly others: readonly string[]
+  /** What stays undone after the change. */
+  readonly warnings: readonly string[]
+}
+
+const maxOthers = 8
+
+/** `after` is the review with the change, or the message with which it was refused. */
+export function previewChange(
+  before: ClusterReview,
+  after: ClusterReview | string,
+  question: ChangeQuestion,
+): ChangePreview {
+  const { assessment } = before.outcome
+  const needs = [...assessment.clusterNeeds.all.values()].filter(
+    (need) => (isRecorded(need) || isDeclared(need)) && overlapsNeed(assessment, question.pattern, need),
+  )
+  const traffic = wordTraffic(needs)
+  if (typeof after === 'string') return { traffic, refusal: after, others: [], warnings: [] }
+  return {
+    traffic,
+    refusal: null,
+    others: firstLines(wordOthers(assessment, after, question.pattern), maxOthers),
+    warnings: wordWarnings(after, question, needs),
+  }
+}
+
+function wordTraffic(needs: readonly Need[]): readonly string[] {
+  const [used, failed] = [countSuccesses(needs), countUse(needs)?.failed ?? 0]
+  return [
+    used === undefined
+      ? 'No recorded traffic has used this connection.'
+      : `Recorded traffic has used it: ${counted(used.count, 'connection')}, the last on ${printDay(used.lastSeen)}.`,
+    ...(failed > 0 ? [`${counted(failed, 'attempt has', 'attempts have')} failed.`] : []),
+    ...wordDeclarations(needs),
+  ]
+}
+
+function wordWarnings(after: ClusterReview, { action, pattern }: ChangeQuestion, needs: readonly Need[]): string[] {
+  const { assessment } = after.outcome
+  if (after.paths.size === 0) return ['No file changes, because the files have this decision already.']
+  const example = findExample(populationOf(assessment), { pattern, exceptions: [] })
+  if (action === 'allow')
+    return example.kind === 'none' ? ['A policy that this review cannot edit still denies the connection.'] : []
+  if (example.kind === 'allowed')
+    return ['The connection still works, because another rule admits it, or no default deny applies.']
+  if (example.kind === 'unknown') return ['Portolan cannot tell whether the policies then deny the connection.']
+  const keys = new Set(needs.map(({ key }) => key))
+  const isAskedAgain = [...assessment.clusterNeeds.all.values()].some(
+    (need) => keys.has(need.key) && assessment.standingOf(need) === 'denied',
+  )
+  return isAskedAgain ? ['The review then asks about this connection, and is NOT READY until you answer.'] : []
+}
+
+type AllowedStep = { readonly step: PathStep; readonly ports: PortRanges }
+
+/** Compares all that the workloads of the edited namespaces can call, and all that can call them. */
+function wordOthers(before: ClusterAssessment, after: ClusterReview, pattern: Pattern): readonly string[] {
+  const { assessment } = after.outcome
+  const namespaces = [...after.paths.keys()]
+  const [old, next] = [allowedIn(before, namespaces), allowedIn(assessment, namespaces)]
+  const wordDifference = (from: typeof old, to: typeof old, verb: string): readonly string[] =>
+    [...from].flatMap(([title, { step, ports }]) => {
+      const changed = subtractPorts(ports, to.get(title)?.ports ?? new Map())
+      const chosen = isInPattern(assessment, pattern, step)
+        ? intersectPorts(changed, portsOfPattern(pattern))
+        : undefined
+      const rest = chosen === undefined ? changed : subtractPorts(changed, chosen)
+      if (rest.size === 0) return []
+      const used = countSuccesses(needsOfStep(before.clusterNeeds, step, rest) ?? [])
+      const use = used === undefined ? '' : ` It was last used on ${printDay(used.lastSeen)}.`
+      return `${title} ${verb} ${wordPorts(rest)}.${use}`
+    })
+  return [
+    ...wordDifference(old, next, 'loses').toSorted(compareText),
+    ...wordDifference(next, old, 'gains').toSorted(compareText),
+  ]
+}
+
+function allowedIn(assessment: ClusterAssessment, namespaces: readonly string[]): ReadonlyMap<string, AllowedStep> {
+  const { inventory } = assessment
+  const population = populationOf(assessment)
+  const steps = namespaces
+    .flatMap((namespace) => inventory.byLabel.get(namespace) ?? [])
+    .filter(({ running, isHostNetwork }) => running.size > 0 && !isHostNetwork)
+    .flatMap((owner) => sides.flatMap((side) => pathsAround(population, owner, side).flat()))
+  const byTitle = groupBy(steps, (step) => sides.map((side) => titleAt(inventory, step, side)).join(' → '))
+  return new Map(
+    [...byTitle].map(([title, same]) => [
+      title,
+      { step: same[0], ports: same.map(({ ports }) => ports.allowed).reduce(unitePorts) },
+    ]),
+  )
+}
+
+/** A workload that only shares the labels of the named one is not part of what the user chose. */
+function isInPattern({ inventory }: ClusterAssessment, { client, server }: Pattern, { ends }: PathStep): boolean {
+  return sides.every((side) => {
+    const [end, { owner, member }] = [side === 'source' ? client : server, ends[side]]
+    if (isPods(end)) return owner !== undefined && namesOwner(end, owner)
+    return includesUnderAnyName(inventory, end, member.endpoint)
+  })
+}

@@ -1,0 +1,171 @@
+/** The form that allows, blocks or removes a connection. It shows the effects before the user confirms. */
+import { LoaderCircle } from 'lucide-react'
+import { type ReactNode, type SubmitEvent, useEffect, useState } from 'react'
+import {
+  type AccessAction,
+  type Connection,
+  type ConnectionChange,
+  decisionsOfChange,
+  patternOfConnection,
+  titleOfConnection,
+} from '#query/inbox/access/access-change'
+import type { WorkloadChoice } from '#query/inbox/access/find-workload'
+import { Dialog } from '../parts/dialog'
+import { Notice } from '../parts/states'
+import type { WordedDecision } from '../review/session'
+import { useChangePreview } from '../review/use-review'
+import { ConnectionFields, parseFields } from './connection-fields'
+
+export type ChangeDraft = ConnectionChange & {
+  /** Set for a row, whose connection the form does not edit. */
+  readonly row?: { readonly ids: readonly string[]; readonly canBlock: boolean }
+  /** The question that the change answers. */
+  readonly saw?: WordedDecision['saw']
+}
+
+type ChangeDialogProps = {
+  readonly draft: ChangeDraft
+  readonly workloads: readonly WorkloadChoice[]
+  readonly decide: (decisions: readonly WordedDecision[]) => void
+  readonly onClose: () => void
+}
+
+export const actionLabels = { allow: 'Allow', block: 'Block', remove: 'Remove' } as const
+
+const actionWords = {
+  allow: { help: 'The connection will work. Portolan writes its rules at both ends.', done: 'Allowed' },
+  block: {
+    help: 'The connection will fail. Portolan deletes its rules, and does not offer it again.',
+    done: 'Blocked',
+  },
+  remove: { help: 'The connection will fail. Portolan deletes its rules.', done: 'Removed' },
+} as const
+
+export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialogProps): ReactNode {
+  const { row, saw } = draft
+  const [action, setAction] = useState<AccessAction>(draft.action)
+  const [fields, setFields] = useState<Connection>(draft)
+  const [reason, setReason] = useState('')
+  const [mistake, setMistake] = useState<string>()
+  const parsed = parseFields(fields)
+  const lacksPorts = row === undefined && fields.ports.trim() === ''
+  const change = parsed.kind === 'connection' && !lacksPorts ? { ...parsed.connection, action } : undefined
+  const decisionsWith = (why: string): readonly WordedDecision[] =>
+    change === undefined
+      ? []
+      : decisionsOfChange(change, row?.ids ?? []).map((decision) => ({
+          ...decision,
+          reason: why || undefined,
+          saw,
+          change,
+          title: titleOfConnection(change),
+          text: actionWords[action].done,
+        }))
+  const pattern = change && patternOfConnection(change)
+  // A check of a large cluster takes seconds, so it waits for a pause in the typing.
+  const isSettled = useSettled(pattern) === pattern
+  const preview = useChangePreview(isSettled ? change : undefined, decisionsWith(''))
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault()
+    if (change === undefined) {
+      setMistake(parsed.kind === 'mistake' ? parsed.message : 'Type the port of the server, or * for every port.')
+      return
+    }
+    decide(decisionsWith(reason.trim()))
+    onClose()
+  }
+  return (
+    <Dialog
+      title={row ? `${actionLabels[action]} ${titleOfConnection(draft)}?` : 'Allow a connection'}
+      onClose={onClose}
+    >
+      <form className="stack" onSubmit={submit}>
+        <p className="muted">{actionWords[action].help} Nothing changes in the cluster until you apply the files.</p>
+        {row === undefined && (
+          <ConnectionFields
+            value={fields}
+            workloads={workloads}
+            needsPorts
+            onChange={(value) => {
+              setFields(value)
+              setMistake(undefined)
+            }}
+          />
+        )}
+        <label className="field">
+          Reason (optional)
+          <input
+            value={reason}
+            maxLength={500}
+            data-starts={row ? '' : undefined}
+            onChange={(event) => setReason(event.target.value)}
+          />
+        </label>
+        <div className="stack tight change-effects" aria-live="polite">
+          {change && <Effects preview={preview} />}
+        </div>
+        {mistake !== undefined && <Notice tone="bad">{mistake}</Notice>}
+        <div className="row">
+          <code className="spacer">{row === undefined && pattern}</code>
+          {action === 'remove' && row?.canBlock && (
+            <button type="button" className="button" onClick={() => setAction('block')}>
+              Block instead
+            </button>
+          )}
+          <button type="submit" className="button primary" disabled={Boolean(preview.data?.refusal)}>
+            {actionLabels[action]}
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  )
+}
+
+function Effects({ preview: { data, error } }: { readonly preview: ReturnType<typeof useChangePreview> }): ReactNode {
+  if (error) return <Notice>The effects are unknown: {error.message}</Notice>
+  if (data === undefined)
+    return (
+      <p className="row muted">
+        <LoaderCircle className="spin" /> Checking the traffic, and what else changes…
+      </p>
+    )
+  const { traffic, refusal, others, warnings } = data
+  if (refusal !== null)
+    return (
+      <Notice tone="bad">
+        This change is refused: <span className="refusal-message">{refusal}</span>
+      </Notice>
+    )
+  return (
+    <>
+      <dl className="fact-list">
+        <dt>Traffic</dt>
+        {traffic.map((line) => (
+          <dd key={line}>{line}</dd>
+        ))}
+        <dt>Also changes</dt>
+        {others.length === 0 && <dd>No other connection of a present workload.</dd>}
+        {others.map((line) => (
+          <dd key={line} className="warn-text">
+            {line}
+          </dd>
+        ))}
+      </dl>
+      {warnings.map((warning) => (
+        <Notice key={warning}>{warning}</Notice>
+      ))}
+    </>
+  )
+}
+
+const pauseMs = 400
+
+/** Returns the value once it has stayed the same for a moment. */
+function useSettled<Value>(value: Value): Value {
+  const [settled, setSettled] = useState(value)
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(value), pauseMs)
+    return () => clearTimeout(timer)
+  }, [value])
+  return settled
+}
