@@ -69,6 +69,45 @@ async function nextIntruderResult(): Promise<string> {
   return eventually('an attempt of the intruder', () => intruderResults()[next] ?? false, patienceMs)
 }
 
+/** Lets the API server reject the policies that match a CEL expression, until the returned function is called. */
+async function rejectPolicies(expression: string): Promise<() => Promise<void>> {
+  const [apiVersion, metadata] = ['admissionregistration.k8s.io/v1', { name: 'reject' }]
+  const rule = {
+    apiGroups: ['networking.k8s.io'],
+    apiVersions: ['v1'],
+    operations: ['*'],
+    resources: ['networkpolicies'],
+  }
+  const validations = [{ expression: `object == null || !(object.metadata.name == 'canary' || ${expression})` }]
+  await shop.lab.apply([
+    {
+      apiVersion,
+      kind: 'ValidatingAdmissionPolicy',
+      metadata,
+      spec: { matchConstraints: { resourceRules: [rule] }, validations },
+    },
+    {
+      apiVersion,
+      kind: 'ValidatingAdmissionPolicyBinding',
+      metadata,
+      spec: { policyName: 'reject', validationActions: ['Deny'] },
+    },
+  ])
+  const canary = {
+    apiVersion: 'networking.k8s.io/v1',
+    kind: 'NetworkPolicy',
+    metadata: { name: 'canary' },
+    spec: { podSelector: {} },
+  }
+  const tryCanary = () =>
+    shell(`echo '${JSON.stringify(canary)}' | kubectl apply -n shop --dry-run=server -f - 2>&1 || true`)
+  await eventually('the admission policy', async () => (await tryCanary()).includes('denied request'))
+  return async () => {
+    await shell('kubectl delete validatingadmissionpolicybinding,validatingadmissionpolicy reject')
+    await eventually('the end of the admission policy', async () => (await tryCanary()).includes('created'))
+  }
+}
+
 async function expectEnforced(): Promise<void> {
   const namespaces = closedNamespaces.map((namespace) => ({ namespace, enforced: ['ingress', 'egress'], trials: [] }))
   expect(await review()).toMatchObject({ status: 'ready', namespaces })
@@ -183,6 +222,35 @@ describeLab('a shop under the enforcer of the lab', () => {
     await changePolicies('kubectl delete networkpolicy -A -l portolan.dev/trial')
     expect(await nextIntruderResult()).toBe('ok')
   })
+
+  test.each([
+    ['a policy that the dry run rejects', 'enforce', "object.metadata.name == 'api-deployment'", false],
+    ['a trial that is rejected', 'watch', "object.metadata.name == '00-trial' && request.namespace == 'shop'", true],
+    [
+      'a policy that passes the dry run, and is then rejected',
+      'enforce',
+      "object.metadata.name == 'api-deployment' && !request.dryRun",
+      true,
+    ],
+  ] as const)(
+    '%s stops the printed commands, and cuts no wanted request',
+    async (_, way, expression, appliesOthers) => {
+      const commands = printedCommands(await reviewText(''), way)
+      const admitAll = await rejectPolicies(expression)
+      let output = ''
+      const run = async () => {
+        output = await shell(`{ ${commands}; } 2>&1 || echo stopped`)
+      }
+      await shop.enforcer.stepThrough(run, expectWantedRequestsToWork)
+      await expectWantedRequestsToWork()
+      const applied = await shell('kubectl get networkpolicy -A -o name')
+      expect(output).toMatch(/denied request.*stopped/s)
+      expect([applied !== '', applied.includes('default-deny')]).toEqual([appliesOthers, false])
+      await admitAll()
+      await shell('kubectl delete networkpolicy -A --all')
+      await shop.enforcer.settle()
+    },
+  )
 
   test('no wanted request fails at any step of the commands to enforce now', async () => {
     await changePolicies(scriptStep('enforce'))

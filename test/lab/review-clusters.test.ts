@@ -197,6 +197,22 @@ describeLab('a repository with two clusters', () => {
     expect(new Set(namespaces)).toEqual(new Set(['front', 'mail', 'tickets']))
   })
 
+  test('policy print gives the policies of one cluster, and lists the clusters of a directory with several', async () => {
+    const { close, run, path } = twoClusters()
+    await close('staging')
+    const sourcesOf = async (cluster: string) =>
+      (await run(`policy print ./repo/clusters/${cluster}`)).out.match(/(?<=^# Source: ).*/gm) ?? []
+    const staging = await sourcesOf('staging')
+    for (const name of ['front', 'mail', 'tickets'])
+      expect(staging).toContainEqual(expect.stringContaining(`zz-${name}.default-deny-ingress`))
+    expect((await sourcesOf('production')).filter((file) => file.includes('staging'))).toEqual([])
+    expect(await run('policy print ./repo')).toMatchObject({
+      code: 2,
+      out: '',
+      err: expect.stringContaining(`\n  ${path('repo/clusters/production')}\n`),
+    })
+  })
+
   test('the removal of an open rule in a base is not offered, and the advice names the whole rule', async () => {
     const { daily } = twoClusters()
     const { id, choices } = (await daily('staging', '--start', 'all')).items.find(({ code }) => code === 'rule-open')

@@ -97,7 +97,7 @@ describeLab('a Kustomize tree', () => {
       'ready',
       [],
     ])
-    expect(deployment.apply.at(-1)).toContain(`-f ${path('overlays/portolan-policies/desk')}`)
+    expect(deployment.apply[0]).toContain(`policy print ${path('overlays/portolan-policies')} -n desk |`)
     expect((await review('overlays', ...newClient)).status).toBe('ready')
   })
 

@@ -38,17 +38,22 @@ test('a rule with many address blocks counts as one', async () => {
   expect((await print('--base', './base', '-o', 'md')).out).toContain('1 new rule is wide')
 })
 
-test('the commands cover the whole directory despite a handwritten policy, or else name what they leave out', async () => {
+test('the commands cover the whole directory despite a handwritten policy and a file of another kind', async () => {
   const teams = ['a', 'b', 'c']
-  const { close, write, review } = statedCluster({
+  const { close, write, review, path } = statedCluster({
     workloads: teams.flatMap((team) => [`${team}/web`, `${team}/db`]),
     calls: teams.map((team) => [`${team}/web`, `${team}/db`, 8080]),
   })
   await close()
   write('policies/b/own.yaml', policy('own', 'podSelector: {matchLabels: {app: db}}', 'b'))
-  const { apply } = await review()
-  expect(apply.enforce.join('\n')).toMatch(/policy trial --namespaces-of .*\nkubectl apply -R -f \S+\n/)
-  expect(apply.omittedNamespaces).toBeUndefined()
   write('policies/notes.json', '{"team": "b"}')
-  expect((await review()).apply.omittedNamespaces).toEqual(['b', 'c'])
+  const { apply } = await review()
+  // The handwritten policy isolates b/db, and has no rule for its client.
+  expect(apply.enforce).toEqual([
+    `portolan policy print ${path('policies')} | kubectl apply --dry-run=server -f -`,
+    `portolan policy print ${path('policies')} --trial 1d | kubectl apply -f -`,
+    `portolan policy print ${path('policies')} | kubectl apply -f -`,
+    'kubectl delete networkpolicy -A -l portolan.dev/rollout',
+  ])
+  expect(apply.omittedNamespaces).toBeUndefined()
 })

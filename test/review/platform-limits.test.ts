@@ -101,7 +101,7 @@ describe('rules for names', () => {
     'on %s, are enforced under a short trial, because their policy lacks DNS: %s',
     async (platform, expected) => {
       const { out } = await recordShop(calling(platform, ['api.example.com'])).print('--allow', 'usual')
-      expect(out.split('Or enforce now')[1].includes('policy trial')).toBe(expected)
+      expect(out.split('Or enforce now')[1].includes('--trial')).toBe(expected)
     },
   )
 })

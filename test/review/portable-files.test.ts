@@ -193,15 +193,12 @@ test('another path to the reviewed directory is refused as its base', async () =
     expect(await print('--base', base)).toMatchObject({ code: 2, err: expect.stringContaining('is the reviewed') })
 })
 
-test.each([
-  ['a,b', 'a,b'],
-  ['a"b', 'a""b'],
-])('kubectl gets the directory %s as one field of CSV', async (name, field) => {
+test.each(['a,b', 'a"b'])('the steps of an apply quote the directory %s', async (name) => {
   const { path, copyPolicies, run } = await closedShop()
   copyPolicies(name)
   const input = ['--from', './cluster.yaml', '--flows', './flows.jsonl']
   const { out } = await run('policy', 'review', `./${name}`, '-n', 'shop', ...input)
-  expect(out).toContain(` -f '"${path(field)}/shop"' `)
+  expect(out).toContain(`portolan policy print '${path(name)}' -n shop | `)
 })
 
 test.each([

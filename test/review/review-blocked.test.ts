@@ -184,8 +184,8 @@ test('in an enforced namespace, an undecided item holds up only the files that t
         ...words,
       ])
     ).out
-  expect(await print('--allow', 'febf6d34')).toMatch(/^NOT READY.*\nApply +kubectl/s)
-  expect(await print()).toMatch(/^NOT READY.*\nApply +kubectl/s)
+  expect(await print('--allow', 'febf6d34')).toMatch(/^NOT READY.*\nApply +portolan policy print/s)
+  expect(await print()).toMatch(/^NOT READY.*\nApply +portolan policy print/s)
   const closing = await print('--remove', '52139ab5')
   expect(closing).toContain('Do not apply the files of shop')
   expect(closing).not.toContain('kubectl apply')

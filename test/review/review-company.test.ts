@@ -134,11 +134,9 @@ test('a new service has metrics and tracing, and nothing that was not taken', ()
 
 test('no prefix of the printed rollout denies a wanted connection, as it would without the trial', async () => {
   expect(output).toMatch(
-    /enforce now:\n.*dry-run.* && .*policy trial --namespaces-of .* && .*apply -R.* && kubectl delete/,
+    /enforce now:\n.*dry-run.* && portolan policy print \S+ --trial 1d .* && portolan policy print [^&]* && kubectl delete/,
   )
-  const trials = parsePolicies([
-    (await runWords(['policy', 'trial', '--namespaces-of', closed, '--from', objects])).out,
-  ])
+  const trials = parsePolicies([(await runWords(['policy', 'print', closed, '--trial', '1d', '--from', objects])).out])
   expect(trials.filter(({ metadata }) => 'portolan.dev/rollout' in metadata.labels)).toHaveLength(28)
   const files = policiesIn(closed)
   // A policy affects only its own namespace's end. Its second occurrence is its deletion.

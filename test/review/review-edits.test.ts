@@ -1,5 +1,6 @@
 import { appendFileSync, chmodSync, readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { streamOf } from '../support/printed-stream'
 import { copyOf } from '../support/review-repositories'
 import { runWords } from '../support/run-words'
 
@@ -67,10 +68,14 @@ test.each(['deleted-file', 'upstream/pruned'])('a policy that pruning deletes do
   ])
 })
 
-test.each([
-  ['upstream/no-namespace', /^kubectl apply -n shop -f /],
-  ['upstream/mixed-kinds', /^kubectl apply -n shop -k .* -l '!portolan.dev\/default-deny'$/],
-])('the allow rules are applied to the namespace before the default deny: %s', async (name, second) => {
-  const { apply } = JSON.parse((await copyOf(name).review('--allow', 'all', '-o', 'json')).out).deployment
-  expect(apply).toEqual([`${apply[2]} --dry-run=server`, expect.stringMatching(second), expect.any(String)])
-})
+test.each(['upstream/no-namespace', 'upstream/mixed-kinds'])(
+  'the allow rules are applied to the namespace before the default deny: %s',
+  async (name) => {
+    const { apply } = JSON.parse((await copyOf(name).review('--allow', 'all', '-o', 'json')).out).deployment
+    const [first, whole] = [await streamOf(apply[1]), await streamOf(apply[2])]
+    expect(new Set(whole.map(({ metadata }) => metadata.namespace))).toEqual(new Set(['shop']))
+    expect(whole.slice(0, first.length)).toEqual(first)
+    expect(whole.slice(first.length).map(({ spec }) => spec.podSelector ?? spec.endpointSelector)).toContainEqual({})
+    expect(first.map(({ spec }) => spec.podSelector ?? spec.endpointSelector)).not.toContainEqual({})
+  },
+)

@@ -2,10 +2,8 @@
 
 import { readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { emptyCluster } from '#objects/model/cluster'
 import { itemId } from '#policies/store/item-id'
-import { openPolicies } from '#sources/policies/open-policies'
-import { describeDeployment } from '../../src/sources/apply/describe-deployment'
+import { streamOf } from '../support/printed-stream'
 import {
   allowAll,
   applied,
@@ -36,10 +34,10 @@ describe('a plain directory', () => {
     )
     write('p/.portolan.yaml', 'exclude: [desk/cut.yaml]\n')
     const { status, deployment } = await review('p/desk')
-    const paths = deployment.apply.flatMap((command) => command.match(/(?<=-f )\S+/g))
+    const names = (await streamOf(deployment.apply.at(-1))).map(({ metadata }) => metadata.name)
     expect(status).toBe('ready')
-    expect(paths).toContain(path('p/desk/desk.db-deployment.networkpolicy.yaml'))
-    expect(paths.filter((one) => !one.endsWith('.networkpolicy.yaml'))).toEqual([])
+    expect(names).toContain('db-deployment')
+    expect(names).not.toContain('cut')
   })
 
   test('does not count an applied policy that it no longer has', async () => {
@@ -82,7 +80,7 @@ describe('a plain directory', () => {
 
   test('does not take its own files for the applied policies', async () => {
     const { out } = await run('neighbours', '--from', path('neighbours'), '--ignore-unsupported')
-    expect(out).toMatch(/^READY[\s\S]*Apply +kubectl/)
+    expect(out).toMatch(/^READY[\s\S]*Apply +portolan policy print/)
     expect(out).not.toContain('It has the policies')
   })
 
@@ -91,26 +89,16 @@ describe('a plain directory', () => {
     change('applied.yaml', /^( +)- port: /gm, '$1- protocol: TCP\n$1  port: ')
     expect((await review('neighbours', ...applied)).deployment.unapplied).toEqual([])
     const { deployment } = await review('new', ...allowAll)
-    const apply = `kubectl apply -n desk -f ${path('new')}`
-    expect(deployment.apply).toEqual([`${apply} --dry-run=server`, `${apply} -l '!portolan.dev/default-deny'`, apply])
-    expect(read('new/zz-desk.default-deny-ingress.networkpolicy.yaml')).toContain('portolan.dev/default-deny')
-    expect((await review('deleted', ...allowAll)).deployment.apply.map((one) => one.includes('deny.yaml'))).toEqual([
-      true,
-      false,
-      true,
+    const print = `portolan policy print ${path('new')} -n desk`
+    expect(deployment.apply).toEqual([
+      `${print} | kubectl apply --dry-run=server -f -`,
+      `${print} --first | kubectl apply -f -`,
+      `${print} | kubectl apply -f -`,
     ])
-  })
-
-  test('applies to the cluster that was named', async () => {
-    const view = (await openPolicies(path('deleted'), {}, 'desk')).filesOf('desk')
-    const reviewed = { namespace: 'desk', unapplied: null, leftOut: [] }
-    const { steps: apply } = describeDeployment(emptyCluster, reviewed, view, {
-      kubeconfig: 'my config',
-      context: 'prod',
-    })
-    expect(new Set(apply.map((one) => one.split(' apply ')[0]))).toEqual(
-      new Set(["kubectl --kubeconfig 'my config' --context prod"]),
-    )
+    const steps = (await review('deleted', ...allowAll)).deployment.apply
+    const streams = await Promise.all(steps.map(streamOf))
+    const hasDefaultDeny = ({ spec }) => Object.keys(spec.podSelector).length === 0
+    expect(streams.map((policies) => policies.some(hasDefaultDeny))).toEqual([true, false, true])
   })
 
   test('fails for an unused rule only with --fail-on unused', async () => {
@@ -563,8 +551,8 @@ describe('every namespace', () => {
     expect((await all()).code).toBe(0)
   })
 
-  test('is listed if it is ready, but the cluster lacks its policies', async () => {
-    expect((await run('p', '-A')).out).toMatch(/The files of desk are ready by themselves/)
+  test('gets commands of its own if it is ready, but the cluster lacks its policies', async () => {
+    expect((await run('p', '-A')).out).toMatch(/portolan policy print \S+ (?:-n desk )?--first/)
   })
 
   test('has its table of who may reach whom in Markdown, also if nothing is left to do', async () => {

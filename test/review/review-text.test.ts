@@ -85,9 +85,9 @@ describe('the summary', () => {
 
   test('offers to watch for a week or to enforce now, and only the first starts a trial', async () => {
     const { apply } = JSON.parse(await print(...closing, '-o', 'json'))
-    expect(apply.watch[1]).toBe('portolan policy trial -n shop --for 7d | kubectl apply -f -')
+    expect(apply.watch[1]).toMatch(/^portolan policy print .* --trial 7d \| kubectl apply -f -$/)
     // Without a trial, the default deny must come last.
-    expect(apply.enforce[1]).toContain("-l '!portolan.dev/default-deny'")
+    expect(apply.enforce[1]).toContain(' --first | ')
     expect(apply.enforce.toSpliced(1, 1)).toEqual(apply.watch.toSpliced(1, 1))
   })
 
@@ -193,7 +193,7 @@ test('the web UI and the command both apply files under a trial if no order is s
   const { run } = reviewer({ flows: call('web', 'db', 5432), files, objects: workload('web') + workload('db') })
   const accepted = run().items.map(({ id }) => id)
   expect(run({ allow: accepted })).toMatchObject({ status: 'ready', everyPod: 'on-trial' })
-  expect((await printCase()).out).toMatch(/enforce now:\n[^&]* && portolan policy trial -n shop/)
+  expect((await printCase()).out).toMatch(/enforce now:\n[^&]* && portolan policy print [^&]* --trial 1d/)
 })
 
 test('a guarantee does not claim a default deny that is only assumed', async () => {

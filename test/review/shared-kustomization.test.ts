@@ -14,10 +14,17 @@ test('a rule for every pod is applied before the rules that it replaces are remo
   cluster.copyPolicies('applied')
   // Only shop gets a rule for every pod, and payments comes first by its name.
   const { code, out } = await cluster.print('--from', './applied', '--allow', 'shop/* -> payments/gateway:8080')
-  const apply = `kubectl apply -k ${cluster.path('policies')}`
-  const commands = out.split(/\n| && /).flatMap((step) => step.match(/kubectl apply .*/) ?? [])
-  expect([code, commands.slice(0, 3)], out).toEqual([
+  const [commands = ''] = /portolan policy print .*/.exec(out) ?? []
+  expect([
+    code,
+    commands.replaceAll(`portolan policy print ${cluster.path('policies')}`, 'print').split(' && '),
+  ]).toEqual([
     0,
-    [`${apply} --dry-run=server`, `${apply} -l '${defaultDenyLabel}'`, apply],
+    [
+      'print | kubectl apply --dry-run=server -f -',
+      `print -n shop | kubectl apply -l ${defaultDenyLabel} -f -`,
+      'print -n payments --first | kubectl apply -f -',
+      'print | kubectl apply -f -',
+    ],
   ])
 })

@@ -476,16 +476,20 @@ async function withUnappliedRepair() {
   return { shop, id, review }
 }
 
+/** A command for the whole directory has no -n. */
+const appliesData = /policy print \S+ (?:\||[^|]*-n data)/
+
 test('a later review still prints the command that applies a repair in a partly closed namespace', async () => {
   const { review } = await withUnappliedRepair()
-  expect(await review()).toContain('kubectl apply -n data')
+  expect(await review()).toMatch(appliesData)
 })
 
 test('a repair that is undone leaves nothing to apply or to hold back', async () => {
   const { review, id } = await withUnappliedRepair()
   const out = await review('--deny', id)
   expect(out).toContain('Wrote')
-  expect(out).not.toMatch(/files of data|apply -n data/)
+  expect(out).not.toContain('files of data')
+  expect(out).not.toMatch(appliesData)
 })
 
 test('a repair beside a change that takes access away asks for a review of its namespace', async () => {
@@ -500,7 +504,7 @@ test('a repair beside a change that takes access away asks for a review of its n
   )
   const out = await review()
   expect(out).toMatch(/Review\s+them\s+with\s+-n\s+data/)
-  expect(out).not.toContain('kubectl apply -n data')
+  expect(out).not.toMatch(appliesData)
 })
 
 test('the --since of the hint makes a namespace READY whose flows are all old', async () => {

@@ -1,6 +1,5 @@
 /** The sixth invariant: the printed `kubectl` commands cut no wanted connection, if they are run from top to bottom. */
-import { readdirSync, readFileSync, statSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { readFileSync } from 'node:fs'
 import { parsePolicies } from '../support/plain-network-policy'
 import { isGivenUp, recordedConnections } from './check-claims'
 import { evaluatorOf, type Policy } from './evaluator'
@@ -14,34 +13,43 @@ export async function runPrintedCommands(session: Session): Promise<void> {
   const wanted = recordedConnections(session).filter(
     (one) => allowedNow(one) && allowedByFiles(one) && !isGivenUp(session, one),
   )
+  const hasWrittenPolicies = session.applied.some((policy) => hasLabel(policy, 'app.kubernetes.io/managed-by'))
   // To enforce at once is an alternative to the trial that is printed above it.
   const [watching = '', enforcing] = out.split('Or enforce now:')
   const [fixes = ''] = watching.split(/^Apply /m)
   for (const text of enforcing === undefined ? [watching] : [watching, fixes + enforcing]) {
     let applied = session.applied
     for (const command of commandsIn(text)) {
-      applied = await runCommand(session, applied, command)
-      const allows = evaluatorOf(platform, applied)
-      refute(
-        'printed-command-cuts',
-        command,
-        wanted.find((one) => !allows(one)),
-      )
+      const states = await runCommand(session, applied, command)
+      // A rule can move between two applied policies, and only both together have it then.
+      for (const state of hasWrittenPolicies ? states.slice(-1) : states) {
+        const allows = evaluatorOf(platform, state)
+        refute(
+          'printed-command-cuts',
+          command,
+          wanted.find((one) => !allows(one)),
+        )
+      }
+      applied = states.at(-1) ?? applied
     }
   }
 }
 
 function commandsIn(text: string): string[] {
-  const lines = text.match(/(?:portolan policy trial|kubectl (?:apply|delete)) .*/g) ?? []
+  const lines = text.match(/(?:portolan policy (?:print|trial)|kubectl (?:apply|delete)) .*/g) ?? []
   return lines.flatMap((line) => line.split(' && ')).filter((command) => command.includes('kubectl '))
 }
 
 const keyOf = ({ kind, metadata }: Policy): string => `${kind.toLowerCase()} ${metadata.namespace}/${metadata.name}`
 
-/** Returns the policies of the cluster after a command. */
-async function runCommand(session: Session, applied: readonly Policy[], command: string): Promise<readonly Policy[]> {
-  const [kubectl = [], trial] = command.split(' | ').map(wordsOf).reverse()
-  if (kubectl.includes('--dry-run=server')) return applied
+/** Returns the policies of the cluster after each object that a command applies. */
+async function runCommand(
+  session: Session,
+  applied: readonly Policy[],
+  command: string,
+): Promise<(readonly Policy[])[]> {
+  const [kubectl = [], portolan] = command.split(' | ').map(wordsOf).reverse()
+  if (kubectl.includes('--dry-run=server')) return []
   const valuesOf = (flag: string): string[] => kubectl.filter((_, at) => kubectl[at - 1] === flag)
   const [[namespace], [selector]] = [valuesOf('-n'), valuesOf('-l')]
   if (kubectl[1] === 'delete') {
@@ -49,31 +57,28 @@ async function runCommand(session: Session, applied: readonly Policy[], command:
       selector === undefined
         ? keyOf(policy) === `${kubectl[2]} ${namespace}/${kubectl.at(-1)}`
         : hasLabel(policy, selector) && (namespace ?? policy.metadata.namespace) === policy.metadata.namespace
-    return applied.filter((policy) => !isDeleted(policy))
+    return [applied.filter((policy) => !isDeleted(policy))]
   }
-  const texts = trial
-    ? [(await session.run(...trial.slice(1), '--from', './objects.json')).out]
-    : valuesOf('-f').flatMap((path) => readManifests(path, kubectl.includes('-R')))
+  const texts = portolan
+    ? [await printStream(session, portolan)]
+    : valuesOf('-f').map((path) => readFileSync(path, 'utf8'))
   const added = parsePolicies(texts).filter(
     (policy) => policy.kind.endsWith('Policy') && (selector === undefined || hasLabel(policy, selector)),
   )
-  return [...new Map([...applied, ...added].map((policy) => [keyOf(policy), policy])).values()]
+  if (added.length === 0) throw new Error(`kubectl gets no object from: ${command}`)
+  return added.map((_, at) => [
+    ...new Map([...applied, ...added.slice(0, at + 1)].map((policy) => [keyOf(policy), policy])).values(),
+  ])
+}
+
+/** Only a trial reads the cluster. */
+async function printStream(session: Session, [, ...words]: readonly string[]): Promise<string> {
+  const isTrial = words.includes('trial') || words.includes('--trial')
+  return (await session.run(...words, ...(isTrial ? ['--from', './objects.json'] : []))).out
 }
 
 function wordsOf(command: string): string[] {
   return (command.match(/'[^']*'|\S+/g) ?? []).map((word) => word.replaceAll("'", ''))
-}
-
-function readManifests(path: string, recursive: boolean): string[] {
-  const [, prefix] = /^(.*)\*\.yaml$/.exec(path) ?? []
-  if (prefix !== undefined)
-    return readdirSync(dirname(path))
-      .map((name) => join(dirname(path), name))
-      .flatMap((file) => (file.startsWith(join(prefix)) ? readManifests(file, false) : []))
-  const files = statSync(path).isDirectory()
-    ? readdirSync(path, { recursive, encoding: 'utf8' }).map((name) => join(path, name))
-    : [path]
-  return files.filter((file) => file.endsWith('.yaml')).map((file) => readFileSync(file, 'utf8'))
 }
 
 /** `selector` is `KEY`, `!KEY` or `KEY in (A,B)`. */

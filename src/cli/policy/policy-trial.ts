@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { badArgument } from '#base/failure'
+import type { Context } from '#diagnosis/context/context'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { policyFindings } from '#diagnosis/context/policies'
 import type { Cluster } from '#objects/model/cluster'
@@ -66,9 +67,24 @@ export function addPolicyTrial(policy: Command, { io, end }: CommandContext): vo
 }
 
 async function runTrial(io: Io, workloads: readonly string[], given: TrialFlags): Promise<ExitCode> {
-  const { namespace: named = [], namespacesOf: directory, except = [], output } = given
-  if (directory === undefined) checkSubjects(workloads, named, except)
-  else if (workloads.length > 0) throw badArgument('--namespaces-of opens whole namespaces, so it takes no WORKLOAD')
+  const { namespace: named = [], namespacesOf: directory, except = [] } = given
+  if (directory === undefined) {
+    checkSubjects(workloads, named, except)
+    return printTrials(io, workloads, given)
+  }
+  if (workloads.length > 0) throw badArgument('--namespaces-of opens whole namespaces, so it takes no WORKLOAD')
+  const { findClosingNamespaces } = await import('./closing-namespaces')
+  return printTrials(io, [], given, (context) => findClosingNamespaces(context, directory))
+}
+
+/** With `findRollout`, it prints the trials of the namespaces that this function returns, with one label for all. */
+export async function printTrials(
+  io: Io,
+  workloads: readonly string[],
+  given: TrialFlags,
+  findRollout?: (context: Context) => Promise<readonly string[]> | readonly string[],
+): Promise<ExitCode> {
+  const { namespace: named = [], except = [], output } = given
   const flags = { ...given, namespace: named[0] }
   const objects = await readTrialObjects(io, flags, [...workloads, ...named.map((name) => `${name}/`)])
   const context = await buildQueryContext(io, flags, { objects })
@@ -77,17 +93,14 @@ async function runTrial(io: Io, workloads: readonly string[], given: TrialFlags)
     policyFindings(context).filter(({ severity }) => severity !== 'info'),
   )
 
-  const namespaces =
-    directory === undefined
-      ? named
-      : await (await import('./closing-namespaces')).findClosingNamespaces(context, directory)
+  const namespaces = findRollout === undefined ? named : await findRollout(context)
   const until = new Date(Date.now() + given.for).toISOString().replace(/\.\d+/, '')
   const plans = planTrials(context, workloads.length > 0 ? { workloads, except, until } : { namespaces, until })
   if (flags.namespace !== undefined && !plans.some(({ subject }) => subject.namespace === flags.namespace))
     throw badArgument(
       `no WORKLOAD is in namespace ${flags.namespace}; to put that namespace on trial, run a second command`,
     )
-  const items = plans.flatMap(({ manifests }) => (directory === undefined ? manifests : manifests.map(markAsRollout)))
+  const items = plans.flatMap(({ manifests }) => (findRollout === undefined ? manifests : manifests.map(markAsRollout)))
   if (output === 'json' || output === 'yaml') io.out(printData({ apiVersion: 'v1', kind: 'List', items }, output))
   else io.out(items.map((manifest) => `---\n${printData(manifest, 'yaml')}`).join(''))
 
@@ -103,7 +116,7 @@ async function runTrial(io: Io, workloads: readonly string[], given: TrialFlags)
   }
   io.err(printTrialInput(style, { cluster: objects.live?.context, hasFiles: flags.from !== undefined, gaps }))
   io.err(
-    directory === undefined
+    findRollout === undefined
       ? plans.map((plan) => printTrialNotes(plan, options)).join('\n')
       : printRolloutNotes(plans, options),
   )
@@ -144,7 +157,7 @@ function isExport({ pods, nodes }: Cluster): boolean {
   return hasRealPods({ pods }) || [...nodes.values()].some(({ meta }) => !meta.assumed.includes('*'))
 }
 
-function asTrialMs(text: string): number {
+export function asTrialMs(text: string): number {
   const periodMs = asPeriodMs(text)
   if (periodMs > maxTrialMs) throw new InvalidArgumentError(`A trial lasts at most ${maxTrialDays} days.`)
   return periodMs

@@ -3,6 +3,7 @@ import type { AddCommand } from '../command'
 
 const subcommands: Readonly<Record<string, () => Promise<AddCommand>>> = {
   review: async () => (await import('./policy-review')).addPolicyReview,
+  print: async () => (await import('./policy-print')).addPolicyPrint,
   verify: async () => (await import('./policy-verify')).addPolicyVerify,
   trial: async () => (await import('./policy-trial')).addPolicyTrial,
   isolate: async () => (await import('./policy-isolate')).addPolicyIsolate,

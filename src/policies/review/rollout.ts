@@ -6,7 +6,6 @@ import { directions } from '#policies/access/access'
 import { closedToday, enforcedToday } from '#policies/assessment/denied-today'
 import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
 import { allowingRules } from '#policies/items/rule-parts'
-import { isClusterDns } from '#policies/needs/dns-needs'
 import { subjectOf, workloadEnd } from '#policies/needs/need'
 import { accessChanges } from '#policies/plans/access-difference'
 import type { PodOwner } from '#policies/record/pod-owners'
@@ -15,7 +14,7 @@ import type { Judging } from '#policies/standing/judging'
 /**
  * Usually each workload's policy is complete, so the policies for every pod come `last`. With a baseline, no policy works alone.
  * It then comes `first` where the namespace is closed already, and otherwise all are applied `on-trial`.
- * So are policies of which one would isolate a pod before another one allows its DNS.
+ * So are policies of which one would isolate a pod before another one allows one of its connections.
  */
 export type RolloutOrder = {
   readonly everyPod: 'last' | 'first' | 'on-trial'
@@ -34,7 +33,7 @@ export function rolloutOrderOf(assessed: Assessed): RolloutOrder {
   const closed = closedToday(assessed)
   const isClosing = directions.some((one) => !closed.includes(one) && hasDefaultDeny(assessed, one))
   const hasBaseline = directions.some((direction) => dependsOnBaseline(assessed, direction))
-  const needsTrial = isClosing && (hasBaseline || canIsolateWithoutDns(assessed))
+  const needsTrial = isClosing && (hasBaseline || directions.some((direction) => canIsolateEarly(assessed, direction)))
   return {
     everyPod: needsTrial ? 'on-trial' : hasBaseline ? 'first' : 'last',
     isClosing,
@@ -55,23 +54,28 @@ function protectedWorkloadsOf({
   return (inventory.byLabel.get(namespace) ?? []).filter(isProtected).map((owner) => workloadEnd(owner).title)
 }
 
-/** Whether the first policy that closes the egress of a pod can be one without its DNS rule, such as a policy for names. */
-function canIsolateWithoutDns(assessed: Assessed): boolean {
+/**
+ * Whether the first policy that isolates a pod can be one that lacks a rule for one of its connections.
+ * A policy for names has no DNS rule, for example, and a handwritten policy has only some of the pod's rules.
+ */
+function canIsolateEarly(assessed: Assessed, direction: Direction): boolean {
   const { unlabeledPod, namespace, today, policyIndex } = assessed
-  const general = policiesSelecting(policyIndex, 'egress', unlabeledPod.of).policies
+  const general = policiesSelecting(policyIndex, direction, unlabeledPod.of).policies
   const isolating = (view: Judging, owner: PodOwner): readonly CompiledPolicy[] =>
-    policiesSelecting(view.policyIndex, 'egress', view.endpointOf(owner).of).policies.filter(({ isolates }) => isolates)
-  return assessed.needs.some((need) => {
-    const { owner } = need.source
-    if (owner?.namespace !== namespace || owner.running.size === 0 || !isClusterDns(need) || need.protocol !== 'UDP')
-      return false
-    if (assessed.standingOf(need) !== 'allowed' || isolating(today, owner).length > 0) return false
-    const allowing = allowingRules(assessed, need, ['egress']).flatMap(({ matched }) =>
-      matched.map(({ policy }) => policy),
+    policiesSelecting(view.policyIndex, direction, view.endpointOf(owner).of).policies.filter(
+      ({ isolates }) => isolates,
     )
+  return assessed.needs.some((need) => {
+    const { owner } = subjectOf(need, direction)
+    if (owner?.namespace !== namespace || owner.running.size === 0) return false
     const all = isolating(assessed, owner)
     const own = all.filter((policy) => !general.includes(policy))
-    return allowing.length > 0 && (own.length > 0 ? own : all).some((policy) => !allowing.includes(policy))
+    const candidates = own.length > 0 ? own : all
+    if (all.length < 2 || isolating(today, owner).length > 0 || assessed.standingOf(need) !== 'allowed') return false
+    const allowing = allowingRules(assessed, need, [direction]).flatMap(({ matched }) =>
+      matched.map(({ policy }) => policy),
+    )
+    return allowing.length > 0 && candidates.some((policy) => !allowing.includes(policy))
   })
 }
 

@@ -1,177 +1,152 @@
-/** The kubectl and Helm commands that apply the files of one namespace, in an order that denies no allowed connection. */
+/** The commands that apply the files of some namespaces, in an order that denies no allowed connection. */
 
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
-import type { RawObject } from '#objects/manifests/text/raw-object'
-import { plainPoliciesOf } from '#policies/files/list-plain-directory'
-import { deletedFile, enforcesGuarantee, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/reconcile/own-policies'
-import { isReviewFile } from '#policies/store/decisions'
-import { parseInput, rootOf } from '#policies/store/workspace'
-import { posix } from '#system/paths'
-import { isUnplaced } from '../policies/group-pieces'
-import type { OpenedNamespace } from '../policies/open-policies'
-import type { Piece } from '../policies/trace-policies'
-import { isWithin } from '../repository/boundary'
-import { type ApplyFlags, clusterOptions } from './trial-commands'
+import type { RolloutOrder } from '#policies/review/rollout'
+import {
+  type ApplyFlags,
+  clusterOptions,
+  type TrialCommands,
+  trialOfDirectory,
+  trialOfNamespaces,
+} from './trial-commands'
 
-/** The policies of a namespace. Those in `closing` select every pod. */
-export type OwnPolicies = Readonly<Record<'own' | 'closing', readonly RawObject[]>>
-
-/** A directory of a repository that is deployed by itself. */
-export type Top = Piece['slots'][number] & { readonly piece: Piece }
-
-type Applying = {
+/** The policies of one namespace in a directory that `policy print` gives to kubectl. */
+export type PrintSource = {
+  readonly directory: string
   readonly namespace: string
-  readonly view: OpenedNamespace
-  readonly policies: OwnPolicies
+  readonly hasDefaultDeny: boolean
+  /** Set if the cluster lacks the present version of a default deny, or the input does not show that. */
+  readonly changesDefaultDeny: boolean
+  readonly hasOtherPolicies: boolean
+  /** Set if it has policies that get their namespace only from a single -n. */
+  readonly needsOwnCommand: boolean
+}
+
+/** What the user applies by hand for one namespace. */
+export type ManualApply = Pick<RolloutOrder, 'everyPod' | 'isClosing'> & {
+  readonly namespace: string
+  readonly sources: readonly PrintSource[]
+  /** One command for each Helm release. */
+  readonly upgrades: readonly string[]
+}
+
+export type CommandSetting = {
   readonly flags: ApplyFlags
-  readonly isBaselineFirst: boolean
-  /** Set if a trial keeps the namespace open meanwhile, so that the order does not matter. */
-  readonly isUnordered?: boolean
-  /** The policies that the cluster lacks. It is null if the input does not show that. */
-  readonly unapplied: readonly string[] | null
+  /** The options with which `policy print` reads the same files as the review. */
+  readonly readOptions: string
+  /** Whether a command for these namespaces can leave out -n, because the directory has no other change. */
+  readonly isWhole: (directory: string, namespaces: readonly string[]) => boolean
+  /** The trial of namespaces whose default denies are not all in one printed directory. */
+  readonly trialOf: (namespaces: readonly string[]) => TrialCommands
 }
 
-export function applyCommands(applying: Applying, tops: readonly Top[]): readonly string[] {
-  const { view, policies, isBaselineFirst } = applying
-  if (view.directory === undefined)
-    return tops.flatMap(({ kind, directory, piece }) =>
-      kind === 'chart'
-        ? upgradeCommands(applying, piece, directory)
-        : kubectlCommands(applying, kind === 'plain' ? filenameOption(directory) : shellCommand` -k ${directory}`),
-    )
-  if (!isPlainList(applying)) return kubectlCommands(applying, shellCommand` -k ${view.directory}`)
-  const directory = wholeDirectoryOf(applying)
-  if (directory !== undefined)
-    return kubectlCommands(applying, filenameOption(directory === '.' ? view.directory : view.pathOf(directory)))
-  const pathsOf = (some: readonly RawObject[]): string =>
-    shortestPathsOf(view, filesOf(lackedOf(applying, some)), filesOf(some))
-      .map((path) => filenameOption(view.pathOf(path)))
-      .join('')
-  return kubectlCommands(
-    applying,
-    pathsOf(policies.own),
-    pathsOf(isBaselineFirst ? policies.closing : allowingOf(policies)),
-  )
+export type ApplyCommands = {
+  /** Enforces the policies at once. */
+  readonly enforce: readonly string[]
+  /** Applies them under a trial of a week. It is empty if no namespace is closed. */
+  readonly watch: readonly string[]
+  readonly endTrial: string
 }
-
-function filesOf(policies: readonly RawObject[]): readonly string[] {
-  return [...new Set(policies.map(({ origin }) => origin.file))]
-}
-
-/** A list of more files is too long to read. */
-const maxListedFiles = 2
 
 /**
- * Returns the `wanted` files, with a pattern such as `shop.*.yaml` in place of those that share a prefix. kubectl expands it.
- * A pattern matches only `permitted` files.
+ * kubectl continues after a rejected object, so one stream could apply a default deny without the policies that allow traffic.
+ * Each step is therefore a command of its own, which runs only if the one before it has succeeded.
+ * `closing` can have further namespaces, which Git or a pipeline deploys.
  */
-function shortestPathsOf(
-  view: OpenedNamespace,
-  wanted: readonly string[],
-  permitted: readonly string[],
+export function applyCommands(
+  applies: readonly ManualApply[],
+  closing: readonly string[],
+  setting: CommandSetting,
+): ApplyCommands {
+  const sources = applies.flatMap((one) => one.sources)
+  const upgrades = [...new Set(applies.flatMap((one) => one.upgrades))]
+  const dryRuns = [
+    ...pipes(sources, setting, { kubectl: ' --dry-run=server' }),
+    ...upgrades.map((command) => `${command} --dry-run=server`),
+  ]
+  const changesOf = (ordered: readonly ManualApply[]): readonly string[] => {
+    const sourcesOf = (order: ManualApply['everyPod']): readonly PrintSource[] =>
+      ordered.flatMap((one) => (one.everyPod === order ? one.sources : []))
+    const baselines = sourcesOf('first').filter((source) => source.hasDefaultDeny)
+    const lastDirectories = new Set(sources.flatMap((source) => (source.hasDefaultDeny ? source.directory : [])))
+    const last = sources.filter(({ directory }) => lastDirectories.has(directory))
+    const early = sources.filter(({ directory }) => !lastDirectories.has(directory))
+    const allowing = sourcesOf('last').filter((source) => source.hasOtherPolicies && last.includes(source))
+    return [
+      ...pipes(baselines, setting, { kubectl: ` -l ${defaultDenyLabel}` }),
+      ...pipes(early, setting),
+      ...pipes(allowing, setting, { print: ' --first' }),
+      ...upgrades,
+      ...pipes(last, setting),
+    ]
+  }
+  const trial = trialFor(applies, closing, setting)
+  const reopened = applies.flatMap((one) => (one.everyPod === 'on-trial' && !one.isClosing ? one.namespace : []))
+  const reopening = reopened.length === 0 ? [] : [trialOfNamespaces(reopened, setting.flags)]
+  // Under its trial, the order of a namespace's policies does not matter.
+  const besideTrial = applies.filter(
+    ({ isClosing, sources: own }) => !isClosing && own.some((source) => source.changesDefaultDeny),
+  )
+  const needsTrial = applies.some((one) => one.everyPod === 'on-trial' && one.isClosing && hasCommands(one))
+  const starts = reopening.map(({ start }) => start('1d'))
+  const ends = reopening.map(({ end }) => end)
+  const underTrial = (period: string): readonly string[] => [
+    ...dryRuns,
+    trial.start(period),
+    ...starts,
+    ...changesOf(besideTrial),
+    ...ends,
+  ]
+  return {
+    enforce: needsTrial ? [...underTrial('1d'), trial.end] : [...dryRuns, ...starts, ...changesOf(applies), ...ends],
+    watch: closing.length === 0 ? [] : underTrial('7d'),
+    endTrial: trial.end,
+  }
+}
+
+export const hasCommands = ({ sources, upgrades }: ManualApply): boolean => sources.length + upgrades.length > 0
+
+/** Returns one command for each directory. */
+function pipes(
+  sources: readonly PrintSource[],
+  setting: CommandSetting,
+  options: { readonly print?: string; readonly kubectl?: string } = {},
 ): readonly string[] {
-  if (wanted.length <= maxListedFiles || view.hasExcluded) return wanted
-  const prefixOf = (path: string): string => /^(?:.*\/)?[^./]+\.(?=.*\.yaml$)/.exec(path)?.[0] ?? ''
-  const present = groupBy(presentFilesOf(view), prefixOf)
-  return [...groupBy(wanted, prefixOf)].flatMap(([prefix, same]) => {
-    const isExact = present.get(prefix)?.every((path) => permitted.includes(path))
-    const isLiteral = prefix !== '' && !/[*?[\\]/.test(view.pathOf(prefix))
-    return same.length > 1 && isExact && isLiteral ? `${prefix}*.yaml` : same
+  const groups = groupBy(sources, (source) => `${source.needsOwnCommand ? source.namespace : ''} ${source.directory}`)
+  return [...groups.values()].map((group) => {
+    const [{ directory }] = group
+    const namespaces = group.map(({ namespace }) => namespace)
+    const print = printCommand(directory, setting.isWhole(directory, namespaces) ? [] : namespaces, setting)
+    return `${print}${options.print ?? ''} | kubectl${clusterOptions(setting.flags)} apply${options.kubectl ?? ''} -f -`
   })
 }
 
-function presentFilesOf({ files }: OpenedNamespace): readonly string[] {
-  return [...files].flatMap(([path, text]) => (text === deletedFile ? [] : path))
+function printCommand(directory: string, namespaces: readonly string[], { readOptions }: CommandSetting): string {
+  const scope = [...new Set(namespaces)].sort().map((namespace) => ` -n ${namespace}`)
+  return `${shellCommand`portolan policy print ${directory}`}${scope.join('')}${readOptions}`
 }
 
-/** Returns the commands that apply Portolan's own directory in a repository. */
-export function applySeparateCommands(applying: Applying, directory: string): readonly string[] {
-  const allows = allowingOf(applying.policies).some(({ origin }) => isWithin(directory, origin.file))
-  return kubectlCommands(applying, filenameOption(directory), allows ? undefined : '')
-}
+/** With more namespaces than this, the command that ends their trials does not list them. */
+export const maxListedNamespaces = 2
 
-/** Returns kubectl's option for one path, after a space. kubectl reads the value as a line of CSV. */
-export function filenameOption(path: string): string {
-  const field = /[",\n]/.test(path) ? `"${path.replaceAll('"', '""')}"` : path
-  // PowerShell splits a word that starts with a quote and needs both kinds of quotes.
-  return field !== path && /['‘-‛]/.test(path) ? shellCommand` --filename=${field}` : shellCommand` -f ${field}`
-}
+function trialFor(applies: readonly ManualApply[], closing: readonly string[], setting: CommandSetting): TrialCommands {
+  const sources = applies.flatMap((one) => one.sources)
+  const denying = sources.filter(({ namespace, hasDefaultDeny }) => hasDefaultDeny && closing.includes(namespace))
+  const [directory, ...others] = new Set(denying.map((source) => source.directory))
+  const isPrinted =
+    closing.every((name) => denying.some(({ namespace }) => namespace === name)) &&
+    (closing.length === 1 || !denying.some(({ needsOwnCommand }) => needsOwnCommand))
+  if (directory === undefined || others.length > 0 || !isPrinted) return setting.trialOf(closing)
 
-/** Returns those of some policies that have to be applied. If the cluster has every policy, the commands apply all of them again. */
-function lackedOf({ unapplied, policies }: Applying, some: readonly RawObject[]): readonly RawObject[] {
-  const isLacked = (policy: RawObject): boolean => unapplied?.includes(keyOfObject(policy)) === true
-  return policies.own.some(isLacked) ? some.filter(isLacked) : some
-}
-
-/** The policies whose files have no policy for every pod. */
-function allowingOf({ own, closing }: OwnPolicies): readonly RawObject[] {
-  return own.filter(({ origin }) => !closing.some((one) => one.origin.file === origin.file))
-}
-
-/** Whether the files are a directory without a kustomization. */
-function isPlainList({ namespace, view }: Applying): boolean {
-  return view.directory !== undefined && parseInput(namespace, view).homes.namespace.kustomization === undefined
-}
-
-/** The one directory that has all policies of the namespace and nothing else but deny policies, unless no label can put them in order. */
-function wholeDirectoryOf(applying: Applying): string | undefined {
-  const { namespace, view, isUnordered = false } = applying
-  const { own, closing } = applying.policies
-  const ofGuarantees = [...parseInput(namespace, view).manifests.values()].filter(enforcesGuarantee)
-  const [directory = '.', ...others] = new Set(own.map(({ origin }) => posix.dirname(origin.file)))
-  const isForeign = (path: string): boolean =>
-    (directory === '.' || path.startsWith(directory)) &&
-    posix.dirname(path) === directory &&
-    !isReviewFile(path) &&
-    ![...own, ...ofGuarantees].some(({ origin }) => origin.file === path)
-  const isLabeled = lackedOf(applying, closing).every(({ value }) =>
-    JSON.stringify(value.metadata).includes(defaultDenyLabel),
-  )
-  return !view.hasExcluded && others.length === 0 && !presentFilesOf(view).some(isForeign) && (isLabeled || isUnordered)
-    ? directory
-    : undefined
-}
-
-/**
- * A dry run, the part that must come `first`, and then the `whole`. kubectl goes on after a rejected file, and Kustomize sorts by
- * API group before the name.
- */
-function kubectlCommands(applying: Applying, whole: string, first?: string): readonly string[] {
-  const { namespace, flags, policies, isBaselineFirst } = applying
-  const hasOthers = policies.own.length > policies.closing.length
-  const early = first ?? (hasOthers ? `${whole} -l '${isBaselineFirst ? '' : '!'}${defaultDenyLabel}'` : '')
-  // With -n, kubectl rejects the objects of other namespaces.
-  const scope = hasOtherNamespaces(applying) ? '' : ` -n ${namespace}`
-  return [`${whole} --dry-run=server`, applying.isUnordered || early === whole ? '' : early, whole].flatMap((words) =>
-    words === '' ? [] : `kubectl${clusterOptions(flags)} apply${scope}${words}`,
-  )
-}
-
-function hasOtherNamespaces(applying: Applying): boolean {
-  const { namespace, view, policies } = applying
-  const objects =
-    view.directory === undefined
-      ? view.pieces.flatMap((piece) => piece.objects)
-      : plainPoliciesOf(view.files, rootOf(view), view.rendering)
-  const isListed = isPlainList(applying)
-  const ownFiles = new Set(policies.own.map(({ origin }) => origin.file))
-  return objects.some(
-    (one) =>
-      (!isListed || ownFiles.has(one.origin.file)) && !isUnplaced(one) && (namespaceOf(one) ?? namespace) !== namespace,
-  )
-}
-
-function upgradeCommands(
-  { namespace, flags }: Applying,
-  { installed, values }: Piece,
-  chart: string,
-): readonly string[] {
-  const command = shellCommand`helm upgrade ${installed?.name ?? 'RELEASE'} ${chart} -n ${installed?.namespace ?? namespace}`
-  const options = clusterOptions(flags, '--kube-context')
-  // With --reuse-values, Helm would ignore the chart's new defaults.
-  return (values?.given ? [] : [' --dry-run=server', '']).map(
-    (flag) => `${command} --reset-then-reuse-values${options}${flag}`,
-  )
+  const { flags, isWhole } = setting
+  const applied = sources.flatMap((source) => (source.directory === directory ? source.namespace : []))
+  const isRollout = closing.length > maxListedNamespaces && isWhole(directory, applied)
+  const print = printCommand(directory, isRollout || isWhole(directory, closing) ? [] : closing, setting)
+  const cluster = clusterOptions(flags)
+  return {
+    start: (period) => `${print} --trial ${period}${cluster} | kubectl${cluster} apply -f -`,
+    end: (isRollout ? trialOfDirectory(directory, flags) : trialOfNamespaces(closing, flags)).end,
+  }
 }

@@ -1,6 +1,6 @@
 /** Says what deploys the reviewed files of a namespace, and with which commands. */
 
-import { recordOf } from '#base/json'
+import { shellCommand } from '#base/shell-command'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
 import { policiesByName } from '#policies/files/deployed-state'
@@ -10,29 +10,42 @@ import type { Deployment } from '#policies/review/apply-plan'
 import type { NamespaceReport } from '#policies/review/report-namespace'
 import { parseInput } from '#policies/store/workspace'
 import { resolve } from '#system/paths'
+import type { GroupedRepository } from '../policies/group-pieces'
 import type { OpenedNamespace } from '../policies/open-policies'
 import type { Piece } from '../policies/trace-policies'
 import { isWithin } from '../repository/boundary'
 import { gitOpsTargetsOf } from '../repository/targets'
-import { applyCommands, applySeparateCommands, type OwnPolicies, type Top } from './apply-commands'
-import { type ApplyFlags, trialOfNamespaces, underShortTrial } from './trial-commands'
+import { applyCommands, type CommandSetting, type ManualApply } from './apply-commands'
+import { defaultDeniesAmong, hasDefaultDenyLabel } from './default-denies'
+import { printSourcesOf } from './print-sources'
+import { type ApplyFlags, clusterOptions } from './trial-commands'
 
 type Reviewed = Pick<NamespaceReport, 'namespace' | 'unapplied' | 'leftOut' | 'rollout'>
 
+/** The policies of a namespace. Those in `closing` select every pod. */
+type OwnPolicies = Readonly<Record<'own' | 'closing', readonly RawObject[]>>
+
+/** A directory of a repository that is deployed by itself. */
+type Top = Piece['slots'][number] & { readonly piece: Piece }
+
 export type DescribedDeployment = {
   readonly deployment: Deployment
-  /** The commands of `apply` without a trial. The first is a dry run. */
-  readonly steps: readonly string[]
-  /** The same for a namespace on trial, where the order does not matter. */
-  readonly unorderedSteps: readonly string[]
+  /** It has no source and no upgrade if Git or a pipeline deploys everything. */
+  readonly manual: ManualApply
+}
+
+export type DeploymentSetting = CommandSetting & {
+  readonly cluster: Cluster
+  /** Undefined for files that were uploaded to a broker. */
+  readonly repository: GroupedRepository | undefined
 }
 
 export function describeDeployment(
-  cluster: Cluster,
+  setting: DeploymentSetting,
   { namespace, unapplied, leftOut, rollout }: Reviewed,
   view: OpenedNamespace,
-  flags: ApplyFlags,
 ): DescribedDeployment {
+  const { cluster, repository, flags } = setting
   const policies = policiesOf(namespace, view)
   const { own, closing } = policies
   const tops = topsOf(view, closing)
@@ -47,24 +60,30 @@ export function describeDeployment(
   const separate = undeployed.at(-1)?.entry
   const isHomeSeparate = separate === view.pieces.findLast(({ isOwn }) => isOwn)?.entry
   const deployer = isHomeSeparate ? view.deployer : undefined
-  const isBaselineFirst = rollout?.everyPod === 'first'
-  const isOnTrial = rollout?.everyPod === 'on-trial'
+  const isLacked = (policy: RawObject): boolean => unapplied?.includes(keyOfObject(policy)) ?? true
+  // kubectl can select only the baseline that has Portolan's label, so a trial must cover a handwritten one.
+  const hasUnlabeledBaseline = closing.some((policy) => isLacked(policy) && !hasDefaultDenyLabel(policy))
   const isByHand = by.length === 0 && !needsPipeline && !isRender && own.length > 0
-  const stepsFor = (isUnordered: boolean): readonly string[] => {
-    const applying = { namespace, view, policies, flags, isBaselineFirst, isUnordered, unapplied }
-    return [
-      ...(isByHand ? applyCommands(applying, tops) : []),
-      ...undeployed.toReversed().flatMap(({ entry }) => applySeparateCommands(applying, entry)),
-    ]
+  const needsTrial = rollout?.everyPod === 'first' && hasUnlabeledBaseline && isByHand
+  const everyPod = needsTrial ? 'on-trial' : (rollout?.everyPod ?? 'last')
+  const byHand = isByHand ? tops : []
+  const pieces = [...byHand.flatMap(({ kind, piece }) => (kind === 'chart' ? [] : piece)), ...undeployed]
+  const manual: ManualApply = {
+    namespace,
+    everyPod,
+    isClosing: rollout?.isClosing === true,
+    sources:
+      view.directory !== undefined && !isByHand
+        ? []
+        : printSourcesOf(view, repository, pieces, { ...policies, isLacked }),
+    upgrades: byHand.flatMap((top) => (top.kind === 'chart' ? upgradeCommand(top, namespace, flags) : [])),
   }
-  const [steps, unorderedSteps] = [stepsFor(false), stepsFor(true)]
   const closesEarly = by.length === 0 && tops.some(({ kind }) => kind === 'chart') && helmClosesEarly(policies)
   // A repair keeps its commands, because it cannot wait for a new deployer.
   const isLeftToGit =
     deployer !== undefined && undeployed.length === 1 && (!isByHand || tops.length === 0) && rollout?.isClosing === true
   return {
-    steps: isLeftToGit ? [] : steps,
-    unorderedSteps: isLeftToGit ? [] : unorderedSteps,
+    manual: isLeftToGit ? { ...manual, sources: [], upgrades: [] } : manual,
     deployment: {
       ...(closesEarly && { closesEarly }),
       unapplied,
@@ -74,9 +93,9 @@ export function describeDeployment(
       ...(isRender && { isRender }),
       ...(separate !== undefined && { separate }),
       ...(deployer && { deployer }),
-      apply: isOnTrial ? underShortTrial(unorderedSteps, trialOfNamespaces([namespace], flags)) : steps,
-      ...(isOnTrial && { trial: { namespace, opens: rollout.protectedWorkloads } }),
-      ...(isBaselineFirst && { isBaselineFirst }),
+      apply: applyCommands([manual], manual.isClosing ? [namespace] : [], setting).enforce,
+      ...(everyPod === 'on-trial' && { trial: { namespace, opens: rollout?.protectedWorkloads ?? [] } }),
+      ...(everyPod === 'first' && { isBaselineFirst: true }),
     },
   }
 }
@@ -86,11 +105,14 @@ function policiesOf(namespace: string, view: OpenedNamespace): OwnPolicies {
   const own = [...manifests.values()].filter(
     (one) => (namespaceOf(one) ?? namespace) === namespace && !enforcesGuarantee(one),
   )
-  return { own, closing: own.filter(selectsEveryPod) }
+  return { own, closing: defaultDeniesAmong(own) }
 }
 
-export function selectsEveryPod({ value: { spec } }: RawObject): boolean {
-  return ['podSelector', 'endpointSelector'].some((key) => JSON.stringify(recordOf(spec)[key]) === '{}')
+function upgradeCommand({ piece, directory }: Top, namespace: string, flags: ApplyFlags): readonly string[] {
+  const { installed, values } = piece
+  const command = shellCommand`helm upgrade ${installed?.name ?? 'RELEASE'} ${directory} -n ${installed?.namespace ?? namespace}`
+  // With --reuse-values, Helm would ignore the chart's new defaults.
+  return values?.given ? [] : [`${command} --reset-then-reuse-values${clusterOptions(flags, '--kube-context')}`]
 }
 
 /** The directories that are deployed, that of the default deny last. */
@@ -146,7 +168,7 @@ function helmClosesEarly({ own, closing }: OwnPolicies): boolean {
  * Returns the marks of the deployers that have applied these policies.
  * An owner outside the files would undo an apply by hand. Any chart sets the label of the instance, so that shows none.
  */
-export function appliedOwnersOf(cluster: Cluster, policies: readonly RawObject[]): readonly string[] {
+function appliedOwnersOf(cluster: Cluster, policies: readonly RawObject[]): readonly string[] {
   return policies.flatMap((policy) => {
     const { labels: all = {}, annotations = {} } = policiesByName(cluster).get(keyOfObject(policy))?.meta ?? {}
     const { 'app.kubernetes.io/instance': _, ...labels } = all

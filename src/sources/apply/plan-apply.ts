@@ -1,16 +1,11 @@
 /** Adds to a review what only a front end knows: the paths of its files, and how to deploy them. */
 
-import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
-import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
 import { purposesOf } from '#objects/model/deny-marks'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { unappliedPolicies } from '#policies/files/deployed-state'
-import { plainPoliciesOf } from '#policies/files/list-plain-directory'
-import { deletedFile, enforcesGuarantee, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { subjectOf } from '#policies/needs/need'
-import { defaultDenyLabel } from '#policies/reconcile/own-policies'
 import type { ApplyPlan, Deployment } from '#policies/review/apply-plan'
 import type { NamespaceReport } from '#policies/review/report-namespace'
 import type { ClusterReview } from '#policies/review/review-cluster'
@@ -18,26 +13,20 @@ import { isOnlyAddition, keepsAllAccess } from '#policies/review/rollout'
 import { blockedOf } from '#policies/standing/blocked'
 import { failsOnReconnect } from '#policies/standing/fails-on-reconnect'
 import { isReviewFile } from '#policies/store/decisions'
-import { parseInput, rootOf } from '#policies/store/workspace'
+import { parseInput } from '#policies/store/workspace'
+import { relative } from '#system/paths'
 import type { OpenedNamespace, PolicyStore } from '../policies/open-policies'
 import { isWithin } from '../repository/boundary'
-import { filenameOption } from './apply-commands'
-import { appliedOwnersOf, type DescribedDeployment, describeDeployment, selectsEveryPod } from './describe-deployment'
+import { applyCommands, hasCommands, maxListedNamespaces } from './apply-commands'
+import { type DeploymentSetting, type DescribedDeployment, describeDeployment } from './describe-deployment'
 import { planDenyApply } from './plan-deny-apply'
-import {
-  type ApplyFlags,
-  clusterOptions,
-  type TrialCommands,
-  trialOfDirectory,
-  trialOfNamespaces,
-  underShortTrial,
-  underWeekOfTrial,
-} from './trial-commands'
+import { printedNamespacesOf, readOptionsOf } from './print-sources'
+import { type ApplyFlags, trialOfDirectory, trialOfNamespaces } from './trial-commands'
 
 export type ApplySetting = {
   readonly review: ClusterReview
   readonly cluster: Cluster
-  readonly store: Pick<PolicyStore, 'filesOf'>
+  readonly store: Pick<PolicyStore, 'filesOf'> & Partial<Pick<PolicyStore, 'repository'>>
   /** The directory as the user named it. */
   readonly directory: string
   readonly flags: ApplyFlags
@@ -58,10 +47,10 @@ type ApplyStep = {
 type DueStep = Required<ApplyStep>
 
 export function planApply(setting: ApplySetting): PlannedApply {
-  const { review, cluster, flags } = setting
+  const { review, cluster } = setting
   const all = review.reports.map((report) => ({
     report,
-    described: describeDeployment(cluster, report, editedFilesOf(setting, report.namespace), flags),
+    described: describeDeployment(deploymentSettingOf(setting), report, editedFilesOf(setting, report.namespace)),
   }))
   const shown = all.filter(({ report }) => !review.isCluster || report.affectsStatus || report.written.length > 0)
   // A decision can also edit the other end of a connection.
@@ -76,9 +65,13 @@ export function planApply(setting: ApplySetting): PlannedApply {
     (step): step is DueStep => step.described !== undefined && step.described.deployment.unapplied?.length !== 0,
   )
   const isReady = shown.every(({ report }) => report.rollout !== undefined)
-  // While any namespace has open items, the others are not offered for closing beside them.
-  const offered = isReady || setting.isWide ? due : due.filter(({ report }) => report.rollout?.isClosing !== true)
-  const commands = commandsOfDirectory(setting, offered) ?? commandsOfEach(setting, offered)
+  // The commands of a repair close no namespace beside it, unless the whole review is ready.
+  const changes = due.filter(({ report }) => report.rollout?.isClosing !== true)
+  const isRepair =
+    review.outcome.isRepair === true || changes.some(({ report }) => awaitingRepair(review).has(report.namespace))
+  const offered = isReady || setting.isWide || !isRepair ? due : changes
+  const settled = all.filter(({ report }) => report.rollout !== undefined && report.unapplied?.length === 0)
+  const commands = commandsOf(setting, offered, settled)
   const waiting = steps.flatMap(({ report, described }) => (described === undefined ? report.namespace : []))
   const denyPolicies = planDenyApply(setting)
   return {
@@ -152,7 +145,7 @@ function stepOf(setting: ApplySetting, step: DueStep & { readonly report: Namesp
  * An edit that only adds access can be applied at once, unless the files have other changes that the cluster lacks.
  */
 function stepOfEdit(setting: ApplySetting, namespace: string): readonly ApplyStep[] {
-  const { review, store, cluster, flags } = setting
+  const { review, store, cluster } = setting
   const paths = [...(review.paths.get(namespace) ?? [])].filter((path) => !isReviewFile(path))
   if (paths.length === 0 && !awaitingRepair(review).has(namespace)) return []
   const view = editedFilesOf(setting, namespace)
@@ -171,112 +164,77 @@ function stepOfEdit(setting: ApplySetting, namespace: string): readonly ApplySte
   return [
     {
       report,
-      described: describeDeployment(cluster, report, separate ? { ...view, pieces: [separate] } : view, flags),
+      described: describeDeployment(
+        deploymentSettingOf(setting),
+        report,
+        separate ? { ...view, pieces: [separate] } : view,
+      ),
     },
   ]
 }
 
 type PlanCommands = Pick<ApplyPlan, 'enforce' | 'watch' | 'endTrial' | 'others'>
 
-/** With more namespaces than this, no command lists them. */
-const maxNamespaces = 2
+/** The commands of one namespace always name it. */
+const deploymentSettingOf = memoize(
+  ({ cluster, store: { repository }, flags }: ApplySetting): DeploymentSetting => ({
+    cluster,
+    repository,
+    flags,
+    readOptions: readOptionsOf(repository, flags),
+    isWhole: () => false,
+    trialOf: (namespaces) => trialOfNamespaces(namespaces, flags),
+  }),
+)
 
-function closingOf(due: readonly DueStep[]): readonly string[] {
-  return due.flatMap(({ report }) => (report.rollout?.isClosing ? report.namespace : []))
-}
-
-/**
- * Returns the trial commands for these namespaces.
- * The directory stands for its namespaces only if it closes no other than these.
- */
-function trialOf({ directory, flags, review }: ApplySetting, namespaces: readonly string[]): TrialCommands {
-  const isWhole =
-    review.isCluster && review.reports.every((report) => !report.isStarted || report.rollout !== undefined)
-  return namespaces.length > maxNamespaces && isWhole
-    ? trialOfDirectory(directory, flags)
-    : trialOfNamespaces(namespaces, flags)
-}
-
-function commandsOfEach(setting: ApplySetting, due: readonly DueStep[]): PlanCommands {
-  const byHand = due.filter(({ described }) => described.steps.length > 0)
-  const distinct = new Set(byHand.map(({ described }) => described.steps.join()))
-  // An outage lasts until each of its repairs is applied, so a short list keeps them all.
-  const repairs = byHand.filter(({ report }) => awaitingRepair(setting.review).has(report.namespace))
-  const shortList = repairs.length > 0 ? repairs : byHand.slice(0, 1)
+/** `settled` are the namespaces that are ready, and whose policies the cluster has. */
+function commandsOf(setting: ApplySetting, due: readonly DueStep[], settled: readonly DueStep[]): PlanCommands {
+  const { review, directory, flags } = setting
   const isFromGit = due.some(({ described: { deployment } }) => deployment.by.length > 0 || deployment.deployer)
   // One merge closes every namespace, so the steps for Git leave none out.
-  const closesFromGit = isFromGit && closingOf(due).length > 0
-  const listed = setting.isWide || closesFromGit || distinct.size <= maxNamespaces ? byHand : shortList
-  const others = byHand.filter((step) => !listed.includes(step))
-  const offered = due.filter((step) => !others.includes(step))
-  const closing = closingOf(offered)
-  // Namespaces can share a kustomization. A rule for every pod must then precede the removal of the rules that it replaces.
-  const rankOf = ({ report }: DueStep): number => Number(closing.length > 0 || report.rollout?.everyPod !== 'first')
-  const steps = [
-    ...new Set(listed.toSorted((a, b) => rankOf(a) - rankOf(b)).flatMap(({ described }) => described.steps)),
-  ]
-  const trial = others.length === 0 ? trialOf(setting, closing) : trialOfNamespaces(closing, setting.flags)
-  const needsTrial = listed.some(({ report }) => report.rollout?.everyPod === 'on-trial')
-  const closesAll = listed.every(({ report }) => closing.includes(report.namespace))
-  const onTrial = closesAll ? [...new Set(listed.flatMap(({ described }) => described.unorderedSteps))] : steps
-  return {
-    enforce: needsTrial ? underShortTrial(onTrial, trial) : steps,
-    watch: closing.length === 0 ? [] : underWeekOfTrial(onTrial, trial),
-    ...(closesFromGit && { endTrial: trial.end }),
-    others: others.map(({ report }) => report.namespace),
-  }
+  const closesFromGit = isFromGit && due.some(({ described }) => described.manual.isClosing)
+  const others = setting.isWide || closesFromGit ? [] : omittedUpgrades(review, due)
+  const manuals = due.flatMap((step) => (others.includes(step) ? [] : step.described.manual))
+  const closing = manuals.flatMap(({ namespace, isClosing }) => (isClosing ? namespace : []))
+  // The directory stands for its namespaces only if it closes no other than these.
+  const closesNoOther =
+    review.isCluster &&
+    others.length === 0 &&
+    review.reports.every((report) => !report.isStarted || report.rollout !== undefined)
+  const { enforce, watch, endTrial } = applyCommands(manuals.filter(hasCommands), closing, {
+    ...deploymentSettingOf(setting),
+    isWhole: (printed, namespaces) => isWholeDirectory(setting, printed, namespaces, settled),
+    trialOf: (namespaces) =>
+      namespaces.length > maxListedNamespaces && closesNoOther
+        ? trialOfDirectory(directory, flags)
+        : trialOfNamespaces(namespaces, flags),
+  })
+  return { enforce, watch, ...(closesFromGit && { endTrial }), others: others.map(({ report }) => report.namespace) }
 }
 
-/** A few commands for the whole directory, if it has nothing but policies that name their namespaces, and all of those are ready. */
-function commandsOfDirectory(setting: ApplySetting, due: readonly DueStep[]): PlanCommands | undefined {
-  const byHand = due.filter(({ described }) => described.steps.length > 0)
-  const whole = byHand.length > 1 ? wholeDirectoryOf(setting, byHand[0]?.report.namespace ?? '') : undefined
-  const isBaselineFirst = byHand.every(({ report }) => report.rollout?.everyPod === 'first')
-  const hasOwnOrder = ({ report, described }: DueStep): boolean =>
-    described.deployment.leftOut.length > 0 || (report.rollout?.everyPod === 'first') !== isBaselineFirst
-  if (whole === undefined || byHand.some(hasOwnOrder)) return undefined
-  const { directory, handwritten } = whole
-  const closing = closingOf(byHand)
-  const closesAll = closing.length === byHand.length
-  // No label puts a handwritten policy in order, and it can isolate a pod before the pod's other rules are applied.
-  const unordered = handwritten.filter((policy) =>
-    byHand.some(({ described }) => described.deployment.unapplied?.includes(keyOfObject(policy)) ?? true),
-  )
-  if (!closesAll && unordered.some(selectsEveryPod)) return undefined
-  const apply = `kubectl${clusterOptions(setting.flags)} apply -R${filenameOption(directory)}`
-  const dryRun = `${apply} --dry-run=server`
-  const steps = [dryRun, `${apply} -l '${isBaselineFirst ? '' : '!'}${defaultDenyLabel}'`, apply]
-  const trial = trialOf(setting, closing)
-  // Under their trials, the order of the policies does not matter.
-  const watched = closesAll ? [dryRun, apply] : steps
-  const needsTrial =
-    unordered.some((policy) => closing.includes(namespaceOf(policy) ?? '')) ||
-    byHand.some(({ report }) => report.rollout?.everyPod === 'on-trial')
-  return {
-    enforce: needsTrial ? underShortTrial(watched, trial) : steps,
-    watch: closing.length === 0 ? [] : underWeekOfTrial(watched, trial),
-    others: [],
-  }
+/** Each Helm release needs commands of its own, so a long list of them is cut short. */
+function omittedUpgrades(review: ClusterReview, due: readonly DueStep[]): readonly DueStep[] {
+  const upgrading = due.filter(({ described }) => described.manual.upgrades.length > 0)
+  if (new Set(upgrading.map(({ described }) => described.manual.upgrades.join())).size <= maxListedNamespaces) return []
+  // An outage lasts until each of its repairs is applied, so a short list keeps them all.
+  const repairs = upgrading.filter(({ report }) => awaitingRepair(review).has(report.namespace))
+  return repairs.length > 0 ? upgrading.filter((step) => !repairs.includes(step)) : upgrading.slice(1)
 }
 
-/** `handwritten` are the policies that Portolan did not write. */
-type WholeDirectory = { readonly directory: string; readonly handwritten: readonly RawObject[] }
-
-function wholeDirectoryOf({ review, store, cluster }: ApplySetting, namespace: string): WholeDirectory | undefined {
-  const view = store.filesOf(namespace)
-  const files = review.workspace.get(namespace)?.files
-  if (!review.isCluster || view.directory === undefined || view.hasExcluded || files === undefined) return undefined
-  const policies = plainPoliciesOf(files, rootOf(view), view.rendering)
-  const ready = new Set(
-    review.reports.flatMap((report) => (report.affectsStatus && report.rollout ? report.namespace : [])),
+/** A long list of namespaces can also leave out those for which the same command would change nothing. */
+function isWholeDirectory(
+  setting: ApplySetting,
+  printed: string,
+  namespaces: readonly string[],
+  settled: readonly DueStep[],
+): boolean {
+  const [first] = namespaces
+  if (first === undefined || relative(printed, setting.directory) !== '' || !setting.review.isCluster) return false
+  const unchanged = (namespaces.length > maxListedNamespaces ? settled : []).flatMap(({ described }) =>
+    described.manual.sources.flatMap(({ directory, namespace }) => (directory === printed ? namespace : [])),
   )
-  const handwritten = policies.filter(
-    ({ value }) => recordOf(recordOf(value.metadata).labels)['app.kubernetes.io/managed-by'] !== 'portolan',
-  )
-  const canBeApplied =
-    policies.every((policy) => ready.has(namespaceOf(policy) ?? '') || enforcesGuarantee(policy)) &&
-    appliedOwnersOf(cluster, handwritten).length === 0
-  const manifests = [...files].filter(([path, text]) => !isReviewFile(path) && text !== deletedFile)
-  const hasOnlyPolicies = new Set(policies.map(({ origin }) => origin.file)).size >= manifests.length
-  return hasOnlyPolicies && canBeApplied ? { directory: view.directory, handwritten } : undefined
+  // The repository was rendered before the review wrote to it.
+  const edited = [...setting.review.paths].flatMap(([name, paths]) => ([...paths].every(isReviewFile) ? [] : name))
+  const present = [...printedNamespacesOf(editedFilesOf(setting, first), setting.store.repository), ...edited]
+  return present.every((name) => name !== undefined && (namespaces.includes(name) || unchanged.includes(name)))
 }

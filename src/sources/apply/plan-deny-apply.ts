@@ -12,7 +12,6 @@ import type { ClusterReview } from '#policies/review/review-cluster'
 import { parseInput } from '#policies/store/workspace'
 import type { PolicyStore } from '../policies/open-policies'
 import { isWithin } from '../repository/boundary'
-import { filenameOption } from './apply-commands'
 import { type ApplyFlags, clusterOptions } from './trial-commands'
 
 type DenySetting = {
@@ -54,6 +53,13 @@ export function planDenyApply(setting: DenySetting): DenyApply | undefined {
         `${kubectl} delete ${resource}${policies.map(({ meta }) => shellCommand` ${meta.name}`).join('')}`,
     ),
   }
+}
+
+/** Returns kubectl's option for one path, after a space. kubectl reads the value as a line of CSV. */
+export function filenameOption(path: string): string {
+  const field = /[",\n]/.test(path) ? `"${path.replaceAll('"', '""')}"` : path
+  // PowerShell splits a word that starts with a quote and needs both kinds of quotes.
+  return field !== path && /['‘-‛]/.test(path) ? shellCommand` --filename=${field}` : shellCommand` -f ${field}`
 }
 
 /** By the kind in the mark of a deployer. */

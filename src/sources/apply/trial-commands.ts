@@ -7,6 +7,8 @@ import { rolloutLabel, trialIdOf, trialLabel } from '#policies/trial/trial-marks
 export type ApplyFlags = {
   readonly kubeconfig?: string | readonly string[] | undefined
   readonly context?: string | undefined
+  readonly charts?: string | undefined
+  readonly download?: boolean | undefined
 }
 
 export function clusterOptions({ kubeconfig, context }: ApplyFlags, contextFlag = '--context'): string {
@@ -41,14 +43,4 @@ export function trialOfNamespaces(namespaces: readonly string[], flags: ApplyFla
 /** For all namespaces that the directory closes, however many they are. */
 export function trialOfDirectory(directory: string, flags: ApplyFlags): TrialCommands {
   return trialCommands(shellCommand` --namespaces-of ${directory}`, `-A -l ${rolloutLabel}`, flags)
-}
-
-/** Keeps the namespaces open from after the dry run until all of their policies are applied. */
-export function underShortTrial(steps: readonly string[], { start, end }: TrialCommands): readonly string[] {
-  return steps.length === 0 ? steps : [...steps.slice(0, 1), start('1d'), ...steps.slice(1), end]
-}
-
-/** Leaves them open for a week. Without steps, something else deploys the files. */
-export function underWeekOfTrial(steps: readonly string[], { start }: TrialCommands): readonly string[] {
-  return [...steps.slice(0, 1), start('7d'), ...steps.slice(1)]
 }

@@ -43,6 +43,8 @@ export type GroupedRepository = Traced & {
   readonly entryPoints: readonly EntryPoint[]
   /** The `paths` of the settings. */
   readonly listedPaths: readonly string[]
+  /** The files that have the state of the cluster, as the user named them. They are not read. */
+  readonly snapshots?: readonly string[]
   readonly marks: Marks
   readonly applied: Cluster
   /** Set if `applied` has the repository's own manifests, and so shows where those without a namespace go. */

@@ -208,7 +208,7 @@ async function readDirectory(given: string, all: OpenOptions, only: string | und
   await rejectExcessiveFiles(directory, isRead, readBytes)
   const rejectChanges: OpenedRepository['rejectChanges'] = async (texts) =>
     rejectChangedState(state, await readDirectoryState(directory, isRead), texts)
-  const surroundings = { root, directory, marks, applied, isOwnCluster, base, listedPaths: settings.paths }
+  const surroundings = { root, directory, marks, applied, isOwnCluster, base, snapshots, listedPaths: settings.paths }
   const traced = withoutImageEdits(await tracePolicies(root, options), surroundings)
   const grouped = groupPieces(withoutPruned(traced, root, base), surroundings)
   const isBase = tree !== undefined && base === undefined

@@ -5,7 +5,7 @@ import { closeSync, openSync, readdirSync, readFileSync, writeFileSync } from 'n
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { shellCommand } from '#base/shell-command'
-import { filenameOption } from '#sources/apply/apply-commands'
+import { filenameOption } from '#sources/apply/plan-deny-apply'
 import { installPowerShell } from '../binaries'
 import { describeLabWith } from '../describe-lab'
 import { printedCommands } from '../shop/printed-commands'
@@ -23,7 +23,7 @@ const shells = Object.keys(shellFlags) as Shell[]
 
 /** Fails if its arguments contain FAILING. Like kubectl, it also fails if `apply -f -` gets no object. */
 const recorder = `#!/bin/sh
-[ "$*" != 'apply -f -' ] || read -r object || exit 1
+case "$*" in apply*' -f -') read -r object || exit 1 ;; esac
 printf '%s\\n' "\${0##*/}$(printf ' [%s]' "$@")" >> "$HOME/calls"
 case "$*" in *"\${FAILING:-no call fails}"*) exit 1 ;; esac
 echo object
@@ -104,16 +104,15 @@ describeLabWith(['zsh', 'fish', 'micromamba'], 'shells', () => {
       ...shopInput,
       ...shopDecisions,
     ])
-    for (const [way, earlier] of [
-      ['watch', ['--dry-run', 'policy trial', 'apply -f -']],
-      ['enforce', ['--dry-run', '!portolan.dev/default-deny']],
+    for (const [way, second] of [
+      ['watch', '--trial'],
+      ['enforce', '--first'],
     ] as const) {
       const line = printedCommands(out, way)
       const steps = await paste(shell, [line])
-      expect(steps.at(-1)).toBe('kubectl [apply] [-n] [shop] [-f] [policies]')
-      expect(steps).toHaveLength(earlier.length + 1)
-      for (const [at, failing] of earlier.entries())
-        expect(await paste(shell, [line], failing)).toEqual(steps.slice(0, at + 1))
+      expect(steps.slice(4)).toEqual(['portolan [policy] [print] [policies] [-n] [shop]', 'kubectl [apply] [-f] [-]'])
+      for (const [at, failing] of ['--dry-run', second, 'apply -f -'].entries())
+        expect(await paste(shell, [line], failing)).toEqual(steps.slice(0, at + 2))
     }
   })
 

@@ -1,0 +1,36 @@
+/** The pieces that a directory deploys, as far as its files show that without the objects of a cluster. */
+
+import { memoize } from '#base/memoize'
+import { dirname, relative } from '#system/paths'
+import { pathIn } from '../path-spelling'
+import { isWithin } from '../repository/boundary'
+import { clustersOf } from './find-clusters'
+import type { EntryPoint, GroupedRepository } from './group-pieces'
+import { ownDirectoryOf, type Piece } from './trace-policies'
+
+export const deployedPiecesOf = memoize((repository: GroupedRepository): readonly Piece[] => [
+  ...entryPointsOf(repository).flatMap(({ pieces }) => pieces),
+  ...ownPiecesOf(repository),
+])
+
+/** Beside Flux or Argo CD, a directory that neither deploys is a leftover, unless the settings list it. */
+function entryPointsOf({ entryPoints, root, listedPaths }: GroupedRepository): readonly EntryPoint[] {
+  const related = entryPoints.filter(({ isRelated }) => isRelated)
+  const regular = related.filter(({ isSample, isOmitted }) => !isSample && !isOmitted)
+  const isListed = ({ location }: EntryPoint): boolean =>
+    listedPaths.some((path) => relative(pathIn(root, path), location) === '')
+  if (regular.some(({ isDeclared }) => isDeclared)) return regular.filter((one) => one.isDeclared || isListed(one))
+  return regular.length > 0 ? regular : related
+}
+
+/** Portolan's own directory at the root of a repository belongs to each of its clusters. */
+function ownPiecesOf(repository: GroupedRepository): readonly Piece[] {
+  const { root, directory, ownPiecesIn } = repository
+  const isCluster = clustersOf(repository).some((cluster) => relative(cluster.directory, directory) === '')
+  const around = [dirname(directory), dirname(dirname(directory))].filter(
+    (parent) => isWithin(root, parent) && isWithin(ownDirectoryOf(parent), directory),
+  )
+  const pieces = [root, directory, ...around].flatMap((parent) => ownPiecesIn(parent))
+  const wanted = pieces.filter(({ entry }) => isCluster || isWithin(directory, entry))
+  return wanted.filter((piece, at) => wanted.findIndex(({ entry }) => relative(entry, piece.entry) === '') === at)
+}

@@ -1,0 +1,55 @@
+/** Resolves the DIR of a command that works on the files of one cluster, and reads neither its objects nor a record. */
+
+import { badArgument } from '#base/failure'
+import { plainPoliciesOf } from '#policies/files/list-plain-directory'
+import { namespaceOf } from '#policies/files/policy-manifest'
+import { joinStores, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { rootOf } from '#policies/store/workspace'
+import { isDirectory } from '../optional-files'
+import { rivalClustersIn } from './compare-clusters'
+import { deployedPiecesOf } from './deployed-pieces'
+import { type OpenOptions, openPolicies, type PolicyStore } from './open-policies'
+import { unplaced } from './trace-policies'
+
+export type EntryDirectory = {
+  readonly store: PolicyStore
+  /** The namespaces that the directory's objects or access files name, sorted. */
+  readonly namespaces: readonly string[]
+}
+
+/**
+ * Throws with the list of the clusters if the directory has several.
+ * `only` is the one namespace that the user has named. Objects without a namespace then go to it, as in the review.
+ */
+export async function openEntryDirectory(
+  directory: string,
+  options: OpenOptions,
+  only?: string,
+): Promise<EntryDirectory> {
+  if (!isDirectory(directory))
+    throw badArgument(`${directory} is not a directory; name the directory of the policies, or that of their cluster`)
+  const store = await openPolicies(directory, options, only)
+  const clusters = rivalClustersIn(store.repository, only)
+  if (clusters.length > 0)
+    throw badArgument(
+      [
+        `${directory} has ${clusters.length} clusters, so nothing was done; name the directory of one:`,
+        ...clusters.map((cluster) => `  ${cluster.directory}`),
+      ].join('\n'),
+    )
+  return { store, namespaces: namespacesIn(store, only) }
+}
+
+function namespacesIn({ repository, filesOf }: PolicyStore, only: string | undefined): readonly string[] {
+  const objects = deployedPiecesOf(repository).flatMap((piece) => piece.objects)
+  const rendered = [...new Set(objects.flatMap((object) => namespaceOf(object) ?? []))].filter(
+    (name) => name !== unplaced && !name.includes('${'),
+  )
+  const views = (rendered.length > 0 ? rendered : [only ?? 'default']).map(filesOf)
+  const plain = views.flatMap((view) =>
+    view.directory === undefined ? [] : plainPoliciesOf(view.files, rootOf(view), view.rendering),
+  )
+  // A namespace that is deployed from elsewhere can have its decisions here.
+  const decided = ownFilesOf(joinStores(views)).flatMap((file) => parseAccessOf(file).namespaces)
+  return [...new Set([...rendered, ...plain.flatMap((policy) => namespaceOf(policy) ?? []), ...decided])].sort()
+}

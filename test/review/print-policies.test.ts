@@ -1,0 +1,158 @@
+/** `policy print`, and the steps of an apply that use it. */
+import { loadAll } from 'js-yaml'
+import { describe, expect, test } from 'vitest'
+import { streamOf } from '../support/printed-stream'
+import { policy } from '../support/review'
+import { shop } from '../support/stated-cases'
+import { statedCluster } from '../support/stated-cluster'
+
+const namesOf = (policies): readonly string[] =>
+  policies.map(({ metadata: { namespace, name } }) => `${namespace}/${name}`)
+
+const forWeb = 'podSelector: {matchLabels: {app: web}}'
+
+/** A directory with handwritten policies, and a function that prints it. */
+function directoryWith(files: Readonly<Record<string, string>>) {
+  const cluster = statedCluster(shop)
+  for (const [name, text] of Object.entries(files)) cluster.write(`policies/${name}`, text)
+  const print = async (...words: string[]) => {
+    const result = await cluster.run('policy', 'print', './policies', ...words)
+    return { ...result, names: namesOf(loadAll(result.out)) }
+  }
+  return { ...cluster, print }
+}
+
+describe('the stream', () => {
+  const files = {
+    'a.yaml': policy('deny', 'podSelector: {}', 'shop'),
+    'b.yaml': policy('web', forWeb, 'shop'),
+    'payments/deny.yaml': policy('deny', 'podSelector: {matchLabels: {}}', 'payments'),
+    'settings.yaml': 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings, namespace: shop}\n',
+  }
+
+  test('has only policies, with the default denies last', async () => {
+    expect((await directoryWith(files).print()).names).toEqual(['shop/web', 'payments/deny', 'shop/deny'])
+  })
+
+  test('has only the named namespaces', async () => {
+    expect((await directoryWith(files).print('-n', 'payments')).names).toEqual(['payments/deny'])
+  })
+
+  test('lacks with --first each policy that isolates a pod without labels', async () => {
+    const others = 'podSelector: {matchExpressions: [{key: app, operator: NotIn, values: [db]}]}'
+    const { print } = directoryWith({ ...files, 'c.yaml': policy('others', others, 'shop') })
+    expect((await print('--first')).names).toEqual(['shop/web'])
+  })
+
+  test('is not empty with --first if there are only default denies', async () => {
+    expect(await directoryWith(files).print('--first', '-n', 'payments')).toMatchObject({
+      names: ['payments/deny'],
+      err: expect.stringContaining('only default denies'),
+    })
+  })
+
+  test('gives the items of a List their kind, and keeps a label value a string', async () => {
+    const item = { metadata: { name: 'web', namespace: 'shop' }, spec: { podSelector: { matchLabels: { tls: 'on' } } } }
+    const list = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicyList', items: [item] }
+    const { out } = await directoryWith({ 'list.json': JSON.stringify(list) }).print()
+    expect(loadAll(out)).toEqual([{ apiVersion: list.apiVersion, kind: 'NetworkPolicy', ...item }])
+    expect(out).toContain("tls: 'on'")
+  })
+
+  test('gives the namespace of a single -n to a policy that has none', async () => {
+    const { print } = directoryWith({ 'a.yaml': policy('web', forWeb, 'shop').replace(', namespace: shop', '') })
+    expect((await print('-n', 'shop')).names).toEqual(['shop/web'])
+  })
+})
+
+describe('nothing is printed', () => {
+  const deny = policy('deny', 'podSelector: {}', 'shop')
+  const unplaced = policy('web', forWeb, 'shop').replace(', namespace: shop', '')
+
+  test.each([
+    ['without a policy', {}, [], /has no network policy/],
+    ['for a namespace without a policy', { 'a.yaml': deny }, ['-n', 'shpo'], /for the namespace shpo/],
+    ['beside an invalid policy', { 'a.yaml': deny, 'b.yaml': policy('web', 'podSelector: 7', 'shop') }, [], /b\.yaml/],
+    ['beside a template', { 'a.yaml': deny, 'b.yaml': policy('web', 'podSelector:\n{{ .x }}', 'shop') }, [], /b\.yaml/],
+    ['beside a policy without a namespace', { 'a.yaml': deny, 'x/b.yaml': unplaced }, [], /b\.yaml.*no namespace/],
+    ['if two namespaces can be meant', { 'a.yaml': deny, 'b.yaml': unplaced }, ['-n', 'payments'], /shop or payments/],
+    ['for --first with --trial', { 'a.yaml': deny }, ['--first', '--trial', '7d'], /cannot be used with/],
+  ])('%s', async (_, files, words, message) => {
+    expect(await directoryWith(files).print(...words)).toMatchObject({
+      code: 2,
+      out: '',
+      err: expect.stringMatching(message),
+    })
+  })
+})
+
+describe('--trial', () => {
+  const files = {
+    'shop.yaml': policy('deny', 'podSelector: {}', 'shop'),
+    'payments.yaml': policy('deny', 'podSelector: {}', 'payments'),
+  }
+  const trial = ['--trial', '7d', '--from', './cluster.yaml']
+
+  test('opens only the namespaces that the cluster has not closed', async () => {
+    const { print, write } = directoryWith(files)
+    expect((await print(...trial)).names).toEqual(['payments/00-trial', 'shop/00-trial'])
+    expect((await print(...trial, '-n', 'shop')).names).toEqual(['shop/00-trial'])
+    write('applied.yaml', files['shop.yaml'])
+    expect((await print(...trial, '--from', './applied.yaml')).names).toEqual(['payments/00-trial'])
+    expect(await print(...trial, '--from', './applied.yaml', '-n', 'shop')).toMatchObject({ code: 2, out: '' })
+  })
+
+  test('can be repeated after a later step has failed', async () => {
+    const { print, write } = directoryWith(files)
+    const first = await print(...trial)
+    write('applied.yaml', first.out)
+    expect((await print(...trial, '--from', './applied.yaml')).names).toEqual(first.names)
+  })
+})
+
+describe('the steps of an apply', () => {
+  const teams = ['a', 'b', 'c', 'd']
+  const company = {
+    workloads: teams.flatMap((team) => [`${team}/web`, `${team}/db`]),
+    calls: teams.map((team) => [`${team}/web`, `${team}/db`, 8080] as const),
+  }
+
+  test('name the namespaces that are ready, if another one is not', async () => {
+    const { close, record, review, path } = statedCluster(company)
+    await close()
+    record({ ...company, calls: [...company.calls, ['d/db', 'd/web', 8080]] })
+    const { code, apply } = await review()
+    const print = `portolan policy print ${path('policies')} -n a -n b -n c`
+    expect([code, apply.watch]).toEqual([
+      1,
+      [
+        `${print} | kubectl apply --dry-run=server -f -`,
+        `${print} --trial 7d | kubectl apply -f -`,
+        `${print} | kubectl apply -f -`,
+      ],
+    ])
+  })
+
+  test('are three for any number of namespaces, also beside a policy of one that stays open', async () => {
+    const { review, write } = statedCluster({ ...company, workloads: [...company.workloads, 'open/web'] })
+    const start = teams.flatMap((team) => ['--start', team])
+    const { items } = await review(...start, '--allow', 'usual')
+    write('policies/open/web.yaml', policy('web', forWeb, 'open'))
+    const { apply } = await review(...items.flatMap(({ id }) => ['--allow', id]))
+    const namespaces = (await streamOf(apply.enforce.at(-1))).map(({ metadata }) => metadata.namespace)
+    expect([apply.watch.length, apply.enforce.length, [...new Set(namespaces)]]).toEqual([3, 3, teams])
+  })
+
+  test('do not print the policies of an export that lies in the directory', async () => {
+    const { close, write, review } = statedCluster(company)
+    await close()
+    write('policies/export.yaml', `${policy('stale', forWeb, 'b')}---\n${exportedPod}`)
+    const { apply } = await review('--from', './policies/export.yaml')
+    const names = namesOf(await streamOf(apply.watch[0]))
+    expect(names).toContain('b/web-deployment')
+    expect(names).not.toContain('b/stale')
+  })
+})
+
+const exportedPod =
+  '{apiVersion: v1, kind: Pod, metadata: {name: x, namespace: other, uid: u1}, spec: {containers: [{name: x, image: x}]}}\n'
