@@ -1,10 +1,10 @@
-/** Benchmarks `policy review --web` in Chromium: the step to the next question, and writing, against the same command. */
+/** Benchmarks `policy review --web` in Chromium: the step to the next question, writing against the same command, and the removal of a connection. */
 import { deepStrictEqual } from 'node:assert'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Browser } from 'playwright-core'
+import type { Browser, Page } from 'playwright-core'
 import { chromiumPath, launchChromium, visit } from '../test/browser/chromium'
 import { readTree } from '../test/support/read-tree'
 import { flowsOf, objectsOf } from './bench-patterns'
@@ -32,7 +32,7 @@ export async function benchInbox(
   const input = ['--start', 'all', '--from', path('cluster.json'), '--flows', path('flows.jsonl')]
   say(`deciding the items of ${workloads} workloads in the browser …`)
   const browser = await launchChromium()
-  const { stepsMs, writeSeconds, commands } = await closeInBrowser(browser, path('web'), input).finally(() =>
+  const { stepsMs, writeSeconds, commands, removal } = await closeInBrowser(browser, path('web'), input).finally(() =>
     browser.close(),
   )
   const start = performance.now()
@@ -59,6 +59,14 @@ export async function benchInbox(
       '1.2',
       '',
     ],
+    [
+      'on the page of a workload: from the confirmation to the removed row, and to the check of all changes',
+      `${Math.round(removal.rowMs)} ms, ${removal.checkSeconds.toFixed(1)} s`,
+      '',
+      '',
+      '300 ms',
+      '',
+    ],
   ]
 }
 
@@ -72,10 +80,16 @@ type Closed = {
   readonly stepsMs: readonly number[]
   readonly writeSeconds: number
   readonly commands: readonly string[]
+  readonly removal: Removal
 }
 
+type Removal = { readonly rowMs: number; readonly checkSeconds: number }
+
 async function closeInBrowser(browser: Browser, directory: string, input: readonly string[]): Promise<Closed> {
-  const server = spawn(process.execPath, ['bin/portolan.js', 'policy', 'review', directory, '--web', ...input])
+  const server = spawn(process.execPath, ['bin/portolan.js', 'policy', 'review', directory, '--web', ...input], {
+    // The removal is never written, so its saved answer must not outlast the benchmark.
+    env: { ...process.env, XDG_STATE_HOME: `${directory}-state` },
+  })
   try {
     const [banner] = await once(server.stdout, 'data', { signal: AbortSignal.timeout(900_000) })
     const { page } = await visit(browser, (/http:\S+/.exec(String(banner))?.[0] ?? '').replace('/#', '/review#'))
@@ -101,8 +115,30 @@ async function closeInBrowser(browser: Browser, directory: string, input: readon
     await commands.first().waitFor({ state: 'attached' })
     const texts = await commands.allTextContents()
     await Promise.all([page.waitForResponse(/\/write$/), page.getByRole('button', { name: 'Write files' }).click()])
-    return { stepsMs, writeSeconds: (checkingMs + performance.now() - start) / 1000, commands: texts }
+    const writeSeconds = (checkingMs + performance.now() - start) / 1000
+    return { stepsMs, writeSeconds, commands: texts, removal: await removeCaller(page) }
   } finally {
     server.kill('SIGKILL')
   }
+}
+
+/** Confirms at once, while the server still computes what else would change. */
+async function removeCaller(page: Page): Promise<Removal> {
+  await page.goto(new URL('/access?workload=team-0/app-1', page.url()).href)
+  await page
+    .getByRole('region', { name: 'Ingress' })
+    .getByRole('button', { name: /^Remove/ })
+    .first()
+    .click()
+  await page.locator('dialog [type=submit]').waitFor()
+  const start = performance.now()
+  const rowMs = await page.evaluate<number>(`(async () => {
+    const start = performance.now()
+    document.querySelector('dialog [type=submit]').click()
+    while (document.querySelector('tr[data-state=removed]') === null) await new Promise(requestAnimationFrame)
+    await new Promise(requestAnimationFrame)
+    return performance.now() - start
+  })()`)
+  await page.locator('.change-list .badge').waitFor()
+  return { rowMs, checkSeconds: (performance.now() - start) / 1000 }
 }

@@ -42,6 +42,8 @@ async function review(url: string): Promise<void> {
     await heading?.waitForElementState('hidden')
   }
   await takePicture('review', '.file-changes')
+  await page.goto(`${url}/access?workload=billing/ledger`)
+  await takePicture('access', '.access-table tbody', '.change-list .badge')
 }
 
 try {

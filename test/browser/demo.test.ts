@@ -47,7 +47,9 @@ test('six answers lead from Overview to the intruder failing, and the archive ha
   await button(page, 'Copy').click()
   await expect
     .poll(() => page.evaluate('navigator.clipboard.readText()'), patiently)
-    .toMatch(/^### READY: The change closes/)
+    .toMatch(/^### READY: The change closes.*Opens:\*\* analytics\/report → shop\/db:5432 \(.*DATABASE_URL/s)
+  // The demo has only the pods of most Deployments.
+  expect(await page.locator('dialog pre').textContent()).not.toMatch(/ReplicaSet|without a record/)
   await page.keyboard.press('Escape')
 
   const directory = mkdtempSync(join(tmpdir(), 'portolan-review-'))

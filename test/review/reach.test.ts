@@ -60,6 +60,25 @@ async function reachIn(objects: string, pattern: string, ...more: string[]) {
   return { code, err, ...result, stops: result.paths?.map(stops), beside: result.outsidePaths?.map(stops) }
 }
 
+test('a workload alone gets its ingress and its egress, with the peers that are not pods', async () => {
+  const { code, out } = await run(manifests, 'shop/web')
+  expect(code).toBe(0)
+  expect(out).toMatch(
+    /^Ingress: who can call shop\/web\nCLIENT +PORTS\n.*^ops\/open +unknown TCP 443\n.*^internet +TCP 443\n/ms,
+  )
+  expect(out).toMatch(/\nEgress: what shop\/web can call.*\nSERVER +PORTS\nshop\/api +TCP 8080\n$/)
+  expect(await reach('shop/deploy/api')).toMatchObject({
+    ingress: { paths: [[{ from: 'shop/web' }]] },
+    egress: { paths: [[{ to: 'shop/db' }]] },
+  })
+})
+
+test('a workload without any peer has status 1, and a misspelled one has status 2', async () => {
+  const alone = manifests + app('shop/alone')
+  expect(await run(alone, 'shop/alone')).toMatchObject({ code: 1, out: expect.stringMatching(/nothing.*nothing/s) })
+  expect(await run(manifests, 'shop/bd')).toMatchObject({ code: 2, err: expect.stringContaining('shop/bd') })
+})
+
 test('lists the shortest path to each server, with the ports of each step', async () => {
   expect(await reach('internet -> shop/db', '--hops', '3')).toMatchObject({
     code: 0,

@@ -5,7 +5,7 @@ import { joinWithLimit, pluralize } from '#base/text'
 import { doubtWords, unknownCauseWords } from '#policies/words/doubt-words'
 import { type Block, field } from '#policies/words/layout'
 import { counted, firstLines } from '#policies/words/phrases'
-import type { ReachResult, ReachStep } from '#query/policy/reach'
+import type { ReachResult, ReachStep, WorkloadReach } from '#query/policy/reach'
 
 type Paths = ReachResult['paths']
 
@@ -44,6 +44,41 @@ export function layOutReach(result: ReachResult, isWide: boolean): readonly Bloc
       : [...groupBy(paths, ({ length }) => length)].flatMap(([hops, same]) => table(pluralize(hops, 'hop'), same))),
     ...table('Unknown', unknownPaths),
     ...table('Beside the pods', outsidePaths),
+  ]
+}
+
+/** Lays out the two lists of a workload: who can call it, and what it can call. */
+export function layOutWorkloadReach({ workload, ingress, egress }: WorkloadReach, isWide: boolean): readonly Block[] {
+  return [
+    { kind: 'heading', text: `Ingress: who can call ${workload}` },
+    ...layOutPeers(ingress, 'CLIENT', isWide),
+    { kind: 'heading', text: `Egress: what ${workload} can call, apart from cluster DNS` },
+    ...layOutPeers(egress, 'SERVER', isWide),
+  ]
+}
+
+function layOutPeers(result: ReachResult, column: 'CLIENT' | 'SERVER', isWide: boolean): readonly Block[] {
+  const { paths, unknownPaths, outsidePaths, doubt, bypass } = result
+  const all = [...paths, ...unknownPaths, ...outsidePaths]
+  const shown = isWide ? all : all.slice(0, maxRows)
+  const hasSteps = shown.some(({ length }) => length > 1)
+  const rows = shown.map((path) => {
+    const [client = '', server = '', ports = ''] = cellsOf(path)
+    return [column === 'CLIENT' ? client : server, ports, ...(hasSteps ? [stopsOf(path)] : [])]
+  })
+  const words =
+    doubt === null || (doubt === 'undecided-rule' && unknownPaths.length > 0) ? undefined : doubtWords[doubt]
+  const doubts = [words, bypass && { why: bypass.reason, fix: bypass.fix }].filter((one) => one !== undefined)
+  const notes = [
+    ...(all.length === 0 && doubts.length === 0 ? ['nothing'] : []),
+    ...(shown.length < all.length ? [`and ${all.length - shown.length} more, which -o wide lists`] : []),
+  ]
+  const table: Block = { kind: 'table', columns: [column, 'PORTS', ...(hasSteps ? ['THROUGH'] : [])], rows }
+  return [
+    ...(rows.length === 0 ? [] : [table]),
+    ...notes.map((text): Block => ({ kind: 'rows', rows: [{ text }] })),
+    ...layOutUndecided(shown, isWide),
+    ...doubts.flatMap(({ why, fix }) => [...field('Unknown', [why]), ...field('Fix', [fix])]),
   ]
 }
 

@@ -9,7 +9,8 @@ PATTERN is 'CLIENT -> SERVER[:PORTS[/PROTOCOL]]', in quotes:
   PORTS   443  80,443  32768-60999  8125/UDP  *  (of the pod, not its Service)
   As a client or a server, * is every pod, and includes none of the others.`
 
-export const reachPatternHelp = `For an end *, the others that can connect are listed beside the pods.
+export const reachPatternHelp = `A workload alone lists its ingress and its egress.
+For an end *, the others that can connect are listed beside the pods.
 The status is 0 if anything in the pattern can connect, and 1 if nothing can.`
 
 export const reviewPatternHelp = `  --allow 'shop/web -> payments/gateway:8080'  writes its rules at both ends

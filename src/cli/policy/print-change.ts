@@ -29,7 +29,12 @@ export function printChange(
     const sections = changes.map(({ review, directory, ...layout }) => ({
       title: clusters.some((one) => one.directory === directory) ? directory : 'The directory as a whole',
       status: review.status,
-      blocks: layOutChange(review, { ...layout, isWide: output === 'wide', isBrief: output === 'text' }),
+      blocks: layOutChange(review, {
+        ...layout,
+        isWide: output === 'wide',
+        isBrief: output === 'text',
+        isPullRequest: output === 'markdown',
+      }),
     }))
     if (clusters.length === 0) return sections.flatMap(({ blocks }) => blocks)
     return layOutChangedClusters(status, clusters, sections)

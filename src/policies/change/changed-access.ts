@@ -5,6 +5,8 @@ import { ipToBigint, parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { printInstant } from '#flows/instant'
+import type { Workload } from '#flows/ip-owner'
+import { workloadOfPod } from '#flows/pod-workload'
 import { isOnHost, localityOf } from '#network/policy/evaluate/endpoint-facts'
 import { ownerOf } from '#network/policy/evaluate/pod-owner'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
@@ -19,6 +21,7 @@ import { viewOf } from '#policies/assessment/namespace-view'
 import { hasOnlyFailed, type Need, ownersOf, type Side } from '#policies/needs/need'
 import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
+import { shortNameOf } from '#policies/review/allowed-steps'
 import { isPlatformNamespace } from '#policies/trial/platform-namespaces'
 import { type Change, withPolicies } from './assess-change'
 import { isRetired, isWorse } from './cut-items'
@@ -26,6 +29,9 @@ import { closedDirections } from './isolation'
 import { isScaledDown } from './service-pods'
 
 export type ChangedAccess = MatrixChange & {
+  /** The short names of its ends, such as `shop/db`. An address has none. */
+  readonly client?: string
+  readonly server?: string
   /** The last recorded connection that no longer passes. */
   readonly lastUsed?: string
   /** Set if it takes effect only once someone deletes a policy from the cluster. */
@@ -76,10 +82,14 @@ export const changedAccess = memoize((change: Change): readonly ChangedAccess[] 
   const lastUseOf = indexLastUses(change, old)
   const next = matrixOf(after.lasting, states.retired)
   const isUnexplained = indexUnexplained(change, next)
+  const names = new Map([...shortNamesOf(before.lasting, old), ...shortNamesOf(after.lasting, next)])
   return diffMatrices(old, next).map((row) => {
+    const [client, server] = [names.get(row.src), names.get(row.dst)]
     const lastUse = row.change === 'added' ? 0 : lastUseOf(row)
     return {
       ...row,
+      ...(client !== undefined && { client }),
+      ...(server !== undefined && { server }),
       ...(lastUse > 0 && { lastUsed: printInstant(lastUse) }),
       ...(row.change === 'added' && isUnexplained(row) && { isUnexplained: true }),
       ...(certain?.has(pairOf(row)) === false && { awaitsDeletion: true }),
@@ -126,10 +136,25 @@ function ownersByName(
     members: [first],
   } of workloads) {
     if (first.kind !== 'pod') continue
-    const workload = ownerOf(cluster, first.pod)
-    owners.set(name, ownerOfPod(inventory, { ...first.pod.meta, workload: workload.kind === 'Pod' ? null : workload }))
+    const { meta } = first.pod
+    const ownerAs = (workload: Workload): PodOwner =>
+      ownerOfPod(inventory, { ...meta, workload: workload.kind === 'Pod' ? null : workload })
+    const listed = ownerAs(ownerOf(cluster, first.pod))
+    // The matrix stops at a ReplicaSet whose Deployment is not in the input. The record names that Deployment.
+    owners.set(name, inventory.byKey.has(listed.key) ? listed : ownerAs(workloadOfPod(meta)))
   }
   return owners
+}
+
+/** A pod that the matrix lists apart from its workload keeps its own name. */
+function shortNamesOf(assessment: ClusterAssessment, { workloads }: ConnectivityMatrix): ReadonlyMap<string, string> {
+  const { inventory } = assessment
+  return new Map(
+    [...ownersByName(inventory, rolledOut(assessment), workloads)].map(([name, owner]) => [
+      name,
+      name.endsWith('[Pod]') ? name.slice(0, -'[Pod]'.length) : shortNameOf(inventory, owner),
+    ]),
+  )
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Joins the rows of a change that differ only in their range of outside addresses. */
+/** Gives the rows of a change their short names, and joins those that differ only in their range of outside addresses. */
 
 import { groupBy } from '#base/group-by'
 import { ipFromBigint, printIp } from '#base/ip'
@@ -12,7 +12,8 @@ export type OutsideAddresses =
 export type FoldedAccess = Omit<ChangedAccess, 'src' | 'dst'> &
   Readonly<Record<'src' | 'dst', string | OutsideAddresses>>
 
-export function foldAccess(rows: readonly ChangedAccess[]): readonly FoldedAccess[] {
+export function foldAccess(given: readonly ChangedAccess[]): readonly FoldedAccess[] {
+  const rows = given.map((row) => ({ ...row, src: row.client ?? row.src, dst: row.server ?? row.dst }))
   const keyOf = (row: ChangedAccess): string => {
     const [src, dst] = [row.src, row.dst].map((name) => (spanOfEnd(name) === undefined ? name : ''))
     return JSON.stringify([row.change, src, dst, row.before, row.after, row.awaitsDeletion])

@@ -34,6 +34,7 @@ import {
   type StoppingTraffic,
 } from '#policies/review/stopping-traffic'
 import { describeWideAccess, titleOfBaseline, type WideAccess } from '#policies/review/wide-access'
+import { type AllowedAccess, describeAllowedAccess } from './allowed-access'
 import { allowedPartsOf, findWiderSelectors, keyOfAllowed } from './allowed-parts'
 import type { Change } from './assess-change'
 import { type ChangedPatterns, describeChangedPatterns } from './changed-patterns'
@@ -44,6 +45,8 @@ import { closedDirections } from './isolation'
 export type ChangeSummary = {
   /** The namespaces that get a default deny. */
   readonly closed: readonly string[]
+  /** Absent without a change. */
+  readonly allowed?: AllowedAccess
   readonly patterns: ChangedPatterns
   readonly stopping: StoppingTraffic
   /** These three have only what the change adds. */
@@ -96,6 +99,7 @@ export function summarizeChange(change: Change): ChangeSummary {
   const added = new Set(addedDecisions.map(({ id }) => id))
   const isClosed = (view: Pick<Assessed, 'namespace' | 'unlabeledPod' | 'policyIndex'>): boolean =>
     closedDirections(view).length > closedDirections(viewOf(before.lasting, view.namespace)).length
+  const closed = views.filter(isClosed).map(({ namespace }) => namespace)
   const [waitedBefore = [], waiting = []] = [before, after].map(({ lasting }) =>
     listWaiting({ ...lasting, judged: new Set(lasting.workspace.keys()) }).map(rowOfWaiting),
   )
@@ -104,7 +108,8 @@ export function summarizeChange(change: Change): ChangeSummary {
     answered: waitedBefore
       .filter(({ id }) => !after.lasting.decisions.waits.some((one) => one.id === id))
       .map((row) => ({ ...row, answer: answerOfWait(change, row) })),
-    closed: views.filter(isClosed).map(({ namespace }) => namespace),
+    closed,
+    allowed: describeAllowedAccess(change, closed),
     patterns: describeChangedPatterns(change),
     stopping: findStoppingTraffic(
       after.lasting,

@@ -41,6 +41,12 @@ export function parsePattern(text: string, source: string): Pattern {
   return parseOrExplain(text, source, parseWhole)
 }
 
+/** Parses one end that names pods, such as `shop/db`. It is undefined for any other text, which can be a whole pattern. */
+export function parsePodsEnd(text: string, source: string): PodsEnd | undefined {
+  if (!/^[a-z*][^\s:]*\/[^\s:]+$/i.test(text) || hasArrow(text) || text.length > maxLength) return undefined
+  return parseOrExplain(text, source, (whole) => parsePods({ text: whole, at: 0 }), 'shop/db')
+}
+
 /** Parses the pods of a group, which are one end of a pattern. */
 export function parseLabeledPods(text: string, source: string): LabeledPods {
   const parse = (whole: string): LabeledPods => {

@@ -1,6 +1,7 @@
 /** The connections that policies allow to and from one workload, each with the recorded or declared connections inside it. */
 
 import { groupBy } from '#base/group-by'
+import { printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { hasPort } from '#base/port-range'
 import { addressBitsOf, containsIp } from '#base/prefix'
@@ -11,6 +12,7 @@ import type { ClusterNeeds, Need, Side } from '#policies/needs/need'
 import { type Pattern, type PatternEnd, type PatternPorts, printEnd } from '#policies/patterns/pattern'
 import { portProtocols } from '#policies/patterns/port-sets'
 import { findPaths, findPathsBesidePods, type Path, type PathStep } from '#policies/reach/find-paths'
+import { allPrivateNetworks } from '#policies/reach/name-ranges'
 import { unknownName } from '#policies/reach/outside-members'
 import type { Member, Population } from '#policies/reach/population'
 import type { PodOwner } from '#policies/record/pod-owners'
@@ -43,18 +45,19 @@ export function titleAt(inventory: PodInventory, step: PathStep, side: Side): st
   return member.endpoint.kind === 'node' ? `nodes like ${member.endpoint.node.meta.name}` : title
 }
 
-/** Returns the end of a pattern that has this member. A pod that does not exist yet has none. */
+/** Returns the end of a pattern that has this member. A pod that does not exist yet has none, and neither have all private networks together. */
 export function patternEndOf(inventory: PodInventory, member: Member): PatternEnd | undefined {
   const { owner, endpoint, range, isInternet } = member
   if (owner !== undefined) return endOfOwner(inventory, owner)
   if (isInternet) return { kind: 'internet' }
-  if (range !== undefined) return { kind: 'range', prefix: range }
+  if (range !== undefined) return member.title === allPrivateNetworks ? undefined : { kind: 'range', prefix: range }
   switch (endpoint.kind) {
     case 'node':
       return { kind: 'nodes' }
     case 'entity':
       return endpoint.name === 'kube-apiserver' ? { kind: 'api-server' } : undefined
     case 'address':
+      if (inventory.index.apiServers.has(printIp(endpoint.ip))) return { kind: 'api-server' }
       // The title of a name keeps its wildcard.
       return (endpoint.dnsName ?? unknownName) === unknownName
         ? { kind: 'range', prefix: { ip: endpoint.ip, length: addressBitsOf(endpoint.ip.family) } }
@@ -99,6 +102,12 @@ export function needsOfStep(
   const isOnInternet = (need: Need): boolean => isAt(need, outside, { ...member, isInternet: true })
   const isKnown = matching.length > 0 || member.range !== undefined || member.isInternet || needs.every(isOnInternet)
   return isKnown ? matching : undefined
+}
+
+/** Returns the DNS names under which the client calls a server that the policies know only by its addresses. */
+export function calledNamesIn(step: PathStep, needs: readonly Need[]): readonly string[] {
+  const names = needs.flatMap(({ target }) => (target.kind === 'name' && target.title !== step.to ? target.title : []))
+  return [...new Set(names)].sort()
 }
 
 /** The tunnel of a mesh can carry any TCP port. */

@@ -4,20 +4,23 @@ import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { isLeftOver, needsRecord } from '#policies/change/account'
+import type { AllowedAccess } from '#policies/change/allowed-access'
 import type { ChangedRule } from '#policies/change/changed-rules'
 import { type FoldedAccess, foldAccess } from '#policies/change/fold-access'
 import type { ChangedDecision, ChangeItem, ChangeReview } from '#policies/change/review-change'
 import type { ChangeSummary } from '#policies/change/summarize-change'
 import type { DenialResult } from '#policies/review/checked-denials'
 import { layOutAccount, wordUnjudged } from './account-words'
+import { layOutStillAllowed, wordOpened, wordStillOpen } from './allowed-words'
 import { wordUnprovenDenials } from './denial-words'
 import { layOutDownload } from './download-words'
 import { wordPlaces } from './item-words'
+import { besideClosed, layOutAccess, wordUnexplained } from './lay-out-access'
 import { layOutItem } from './lay-out-items'
 import { type Block, field, gap } from './layout'
 import { wordEntrances } from './loss-words'
 import { layOutChangedPatterns, wordWeakenedGuarantees } from './pattern-words'
-import { counted, dayOf, firstLines, printCount } from './phrases'
+import { counted, dayOf, firstLines } from './phrases'
 import { wordRenderScope } from './render-words'
 import { layOutDeclaredRepair } from './repair-words'
 import {
@@ -38,6 +41,8 @@ export type ChangeLayout = {
   readonly isWide: boolean
   /** The caller shortens the layout to one screen. */
   readonly isBrief?: boolean
+  /** Set for the text of a pull request, which lists what stays allowed in place of all that is lost. */
+  readonly isPullRequest?: boolean
   /** The hosts of the charts and bases that `--download` would read. */
   readonly unreadHosts?: readonly string[]
   readonly written: readonly string[]
@@ -53,6 +58,8 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     : given
   const { status, exposure, items, findings, isUnrecorded = false } = change
   const access = foldAccess(change.access)
+  // Without a record, there is no evidence to list, and the input can lack most pods.
+  const allowed = layout.isPullRequest && !isUnrecorded ? change.summary.allowed : undefined
   const cuts = items.filter(({ kind }) => kind === 'denied')
   const hasGain = exposure && JSON.stringify(exposure.applied) !== JSON.stringify(exposure.files)
   const stopped = items.flatMap(({ facts: [fact] }) => (fact.kind === 'change-not-understood' ? fact.file : []))
@@ -69,7 +76,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     ...field('Wrote', wordWritten(layout.written)),
     ...layOutProblems(cuts, layout.isWide),
     gap,
-    ...layOutSummary(change, access, layout.isBrief ? Number.POSITIVE_INFINITY : maxOpened),
+    ...layOutSummary(change, access, layout.isBrief ? Number.POSITIVE_INFINITY : maxOpened, allowed),
     ...(hasGain
       ? [
           exposureTable(
@@ -85,7 +92,14 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
       items.filter((item) => !cuts.includes(item)),
       layout.isWide,
     ),
-    ...layOutAccess(access, layout.isWide || layout.isBrief === true, !isUnrecorded),
+    ...(allowed
+      ? layOutStillAllowed(allowed, items.every(({ kind }) => kind !== 'unseen') && status !== 'unknown')
+      : []),
+    ...layOutAccess(
+      besideClosed(access, allowed?.closed ?? []),
+      layout.isWide || layout.isBrief === true,
+      !isUnrecorded,
+    ),
     ...(layout.isWide ? layOutAccount(change.account) : []),
     gap,
     ...field('Recorded', change.broker === undefined ? [] : [`by the broker ${change.broker}`]),
@@ -177,6 +191,7 @@ function layOutSummary(
   { summary, decisions, trials, isUnrecorded, rules = [] }: ChangeReview,
   access: readonly FoldedAccess[],
   maxUnexplained: number,
+  allowed: AllowedAccess | undefined,
 ): readonly Block[] {
   const all = Number.POSITIVE_INFINITY
   // A recorded connection that only the next pods lose is an item, and is not among those that stop.
@@ -209,7 +224,11 @@ function layOutSummary(
           `${title}${answer === 'unknown' ? '' : ` is ${answer}, and`} no longer waits for team ${owner}`,
       ),
     ),
-    ...field('Wide', [...wordWideAccess(summary.wide, all), ...wordBaselines(summary.baselines)]),
+    ...field(allowed?.closed.length ? 'Still wide' : 'Wide', [
+      ...wordWideAccess(summary.wide, all),
+      ...wordBaselines(summary.baselines),
+      ...(allowed ? wordStillOpen(allowed) : []),
+    ]),
     ...field(
       'No record',
       summary.unmatched.map(
@@ -217,7 +236,11 @@ function layOutSummary(
           `${title} is allowed, but ${isPartlyUsed ? 'only a part of it was' : 'was never'} recorded or declared (${wordPlaces([place])})`,
       ),
     ),
-    ...field('Opens', [...ruleLines('opens'), ...firstLines(wordUnexplained(access), maxUnexplained)]),
+    ...field('Opens', [
+      ...ruleLines('opens'),
+      ...firstLines(wordUnexplained(access), maxUnexplained),
+      ...firstLines(allowed ? wordOpened(allowed) : [], maxOpened),
+    ]),
     ...field('Closes', ruleLines('closes')),
     ...field(
       'New trial',
@@ -237,19 +260,6 @@ function layOutSummary(
         : [],
     ),
   ]
-}
-
-/** One line for each server and its ports. The table of gained access has every pair. */
-function wordUnexplained(access: readonly FoldedAccess[]): readonly string[] {
-  const gains = access.filter(({ isUnexplained }) => isUnexplained)
-  return [...groupBy(gains, ({ dst, after }) => `${wordEnd(dst)} ${after}`).values()].map((same) => {
-    const [{ dst, after }] = same
-    const clients = joinWithLimit(
-      same.map(({ src }) => wordEnd(src)),
-      3,
-    )
-    return `${clients} → ${wordEnd(dst)} (${after}), without a recorded or declared connection`
-  })
 }
 
 function wordVerified({ wide, baselines, suspicious }: ChangeSummary): string {
@@ -304,44 +314,6 @@ function layOutProblems(items: readonly ChangeItem[], isWide: boolean): readonly
     { kind: 'heading', text: headings[kind] ?? kind },
     ...own.map((item) => layOutItem({ item, period: null }, isWide)),
   ])
-}
-
-const maxRows = 30
-
-function layOutAccess(access: readonly FoldedAccess[], isComplete: boolean, hasRecord: boolean): readonly Block[] {
-  const table = (change: FoldedAccess['change'], text: string, lastUse?: string): readonly Block[] => {
-    const all = access
-      .filter((row) => row.change === change)
-      .sort((a, b) => (b.lastUsed ?? '').localeCompare(a.lastUsed ?? ''))
-    if (all.length === 0) return []
-    const rows = (isComplete ? all : all.slice(0, maxRows)).map(
-      ({ src, dst, before, after, lastUsed, awaitsDeletion }) => [
-        wordEnd(src),
-        wordEnd(dst),
-        [before, after].filter(Boolean).join(' → ') + (awaitsDeletion ? ' (once the policy is deleted)' : ''),
-        ...(lastUse === undefined ? [] : [lastUsed === undefined ? 'not recorded' : dayOf(lastUsed)]),
-      ],
-    )
-    const more = [{ text: `and ${printCount(all.length - rows.length)} more, which -o wide lists` }]
-    return [
-      { kind: 'heading', text },
-      { kind: 'table', columns: ['CLIENT', 'SERVER', 'PORTS', ...(lastUse === undefined ? [] : [lastUse])], rows },
-      ...(all.length > rows.length ? [{ kind: 'rows', rows: more } as const] : []),
-    ]
-  }
-  return [
-    ...table('added', 'Access gained'),
-    ...table('removed', 'Access lost', hasRecord ? 'LAST USED' : undefined),
-    ...table('changed', 'Ports changed', hasRecord ? 'LAST USE OF A LOST PORT' : undefined),
-  ]
-}
-
-const outsideEnds = { every: 'any address', internet: 'the internet', private: 'private addresses' } as const
-
-function wordEnd(end: FoldedAccess['src']): string {
-  if (typeof end === 'string') return end
-  if (end.kind !== 'ranges') return outsideEnds[end.kind]
-  return end.ranges.length > 3 ? counted(end.ranges.length, 'address range') : end.ranges.join(', ')
 }
 
 /**

@@ -23,5 +23,5 @@ export function writePullRequest(
     sideOf({ inputOf: (name) => workspace.get(name) ?? baseOf(name), prefixes: [] }, names),
   )
   const change = isEmpty(difference) ? noChange : reviewDifference(difference, input, isCluster ? undefined : names[0])
-  return writeMarkdown(layOutChange(change, { isWide: false, written: [], command, base: 'BASE' }))
+  return writeMarkdown(layOutChange(change, { isWide: false, isPullRequest: true, written: [], command, base: 'BASE' }))
 }

@@ -13,7 +13,7 @@ import type { Report } from '#diagnosis/context/report'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { meshOf } from '#network/istio/enrollment'
 import { printConnections } from '#network/policy/connection-text'
-import { type Pattern, printPattern } from '#policies/patterns/pattern'
+import { type Pattern, type PodsEnd, printEnd, printPattern } from '#policies/patterns/pattern'
 import { rejectUnknownNames } from '#policies/reach/check-names'
 import { explainUndecided, type UndecidedRule } from '#policies/reach/explain-undecided'
 import { findBypass } from '#policies/reach/find-bypass'
@@ -92,6 +92,30 @@ export function queryReach(context: Context, pattern: Pattern, hops = 1): Report
       outsidePaths: describePaths(population, listPaths(findPathsBesidePods(population, pattern, hops))),
     },
   }
+}
+
+/** Who can call some pods, and what they can call. */
+export type WorkloadReach = { readonly workload: string; readonly ingress: ReachResult; readonly egress: ReachResult }
+
+export function queryWorkloadReach(context: Context, pods: PodsEnd, hops = 1): Report<WorkloadReach> {
+  const everyPod: PodsEnd = { kind: 'labels', namespace: '*', labels: {} }
+  const ingress = queryReach(context, { client: everyPod, server: pods, ports: undefined }, hops)
+  const egress = queryReach(context, { client: pods, server: everyPod, ports: undefined }, hops)
+  const hasPeer = [ingress, egress].some(
+    ({ status, result }) => status === 'ok' || result.outsidePaths.some((path) => path.every(isCertainStep)),
+  )
+  const isUnknown = [ingress, egress].some(
+    ({ status, result }) => status === 'unknown' || result.outsidePaths.length > 0,
+  )
+  return {
+    status: hasPeer ? 'ok' : isUnknown ? 'unknown' : 'failed',
+    findings: ingress.findings,
+    result: { workload: printEnd(pods), ingress: ingress.result, egress: egress.result },
+  }
+}
+
+function isCertainStep({ undecidedRules }: ReachStep): boolean {
+  return undecidedRules === undefined
 }
 
 function listPaths(found: Iterable<Path>): readonly Path[] {

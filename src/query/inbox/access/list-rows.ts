@@ -19,6 +19,7 @@ import { everyPort, intersectPorts, singlePort, subtractPorts, unitePorts } from
 import type { PathStep } from '#policies/reach/find-paths'
 import type { PodOwner } from '#policies/record/pod-owners'
 import {
+  calledNamesIn,
   needsOfOwner,
   needsOfStep,
   patternEndOf,
@@ -111,12 +112,14 @@ function allowedRow(setting: RowSetting, step: PathStep, ports: PortRanges, line
     block: ids.length > 0 && !isStillOpen,
     remove: rules.some(({ isEditable }) => isEditable),
   }
+  const names = calledNamesIn(step, needs ?? [])
   const why = [
     ...(isStillOpen ? ['You blocked it, and these policies still allow it.'] : []),
     ...allowing.flatMap((line) => wordLine(decisions, line)),
     ...wordOwners(rules),
     ...(egress?.isOpen ? [`No policy limits the egress of ${titleAt(inventory, step, 'source')}.`] : []),
     ...(ingress?.isOpen ? [`No policy limits the ingress of ${titleAt(inventory, step, 'target')}.`] : []),
+    ...(names.length > 0 ? [`Used for ${joinWithLimit(names, 3)}.`] : []),
     ...wordDeclarations(needs ?? []),
   ]
   return {
