@@ -125,14 +125,20 @@ describeLab('a review with the deployed commits', () => {
 
   test('renders the release of a changed chart, although its kustomization stays the same', async () => {
     const { commit, edit, judge } = syncedRepository('generated-values')
-    const release = {
-      apiVersion: 'helm.toolkit.fluxcd.io/v2',
-      kind: 'HelmRelease',
-      metadata: { name: 'api', namespace: 'shop', labels: labelsOfFlux('api') },
-      spec: { chart: { spec: { chart: './chart', sourceRef: { kind: 'GitRepository', name: 'flux-system' } } } },
-      status: { conditions: [{ type: 'Ready', status: 'True' }] },
-    }
-    const deployers = [syncedKustomization('api', 'api', commit), release]
+    const sourceRef = { kind: 'GitRepository', name: 'flux-system' }
+    const deployersWith = (reconcileStrategy: string) => [
+      syncedKustomization('api', 'api', commit),
+      {
+        apiVersion: 'helm.toolkit.fluxcd.io/v2',
+        kind: 'HelmRelease',
+        metadata: { name: 'api', namespace: 'shop', labels: labelsOfFlux('api') },
+        spec: { chart: { spec: { chart: './chart', sourceRef, reconcileStrategy } } },
+        status: { conditions: [{ type: 'Ready', status: 'True' }] },
+      },
+    ]
+    // A chart that waits for a new version can be from any earlier commit.
+    expect((await judge(deployersWith('ChartVersion'))).renderScope.rendered).toBeGreaterThan(0)
+    const deployers = deployersWith('Revision')
     expect(await judge(deployers)).toMatchObject({ code: 0, renderScope: { rendered: 0 } })
     edit('head/chart/templates/api.yaml', '{{ .Values.port }}', '9090')
     edit('head/chart/templates/api.yaml', '{{ .Values.port }}', '9090')

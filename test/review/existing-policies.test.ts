@@ -75,6 +75,14 @@ describe('the open policy of a release that only the cluster has', () => {
     expect(openRulesOf(after).map(({ title }) => title)).toEqual(['release mill/pantry has 2 open rules'])
   })
 
+  test('can go without cutting a connection that the user has stated', async () => {
+    const cluster = statedCluster(sketch)
+    await cluster.close('--allow', 'mill/silo -> mill/sieve:8080', '--allow', 'mill/hopper -> mill/silo:8080')
+    cluster.record({ workloads, calls })
+    expect(await cluster.evaluate('mill/silo', 'mill/sieve', '--port', '8080')).toBe(0)
+    expect(await cluster.evaluate('mill/hopper', 'mill/silo', '--port', '8080')).toBe(0)
+  })
+
   test('does not hold back the files that must be applied before it goes', async () => {
     const cluster = statedCluster(sketch)
     expect((await cluster.close()).code).toBe(1)

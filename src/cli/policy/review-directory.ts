@@ -14,6 +14,7 @@ import { openOtherCluster } from '#sources/policies/open-other-cluster'
 import type { PolicyStore } from '#sources/policies/open-policies'
 import { rejectOtherRecord } from '#sources/policies/reject-other-record'
 import { openAnswerStore } from '#sources/policies/saved-answers'
+import { warnOfUnplacedPolicies } from '#sources/policies/unplaced-policies'
 import { relative } from '#system/paths'
 import { isBlocking } from '#wire/review-sections'
 import type { ExitCode } from '../command'
@@ -104,7 +105,8 @@ export async function openReviewer(
   const present = new Set([...running, ...recorded])
   const absent =
     store && namespace === undefined && namesRecord(flags) ? checkClosedNamespaces(store.repository, present) : []
-  return { decide, findings: [...inputFindings(context, ofFlows), ...absent] }
+  const unplaced = store ? warnOfUnplacedPolicies(store.repository, { present, only: namespace }) : []
+  return { decide, findings: [...inputFindings(context, ofFlows), ...absent, ...unplaced] }
 }
 
 function outcomeOf({ reports }: ClusterReview): unknown {

@@ -67,6 +67,7 @@ function parseHelmRelease(value: RawRecord): DeployerStatus {
     paths: isLocal ? textsOf([chart.chart, chart.valuesFile, chart.valuesFiles].flat()) : [],
     references: referencesOf([...recordsIn(spec.valuesFrom), ...recordsIn([spec.chartRef ?? chart.sourceRef])]),
     commits: [],
+    ...(isLocal && chart.reconcileStrategy !== 'Revision' && { waitsForVersion: true }),
     isSynced: spec.suspend !== true && isCurrent(value) && readinessOf(recordOf(value.status)) === 'True',
     isRemote: isRecord(spec.kubeConfig),
     release: String(

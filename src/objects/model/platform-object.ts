@@ -42,6 +42,8 @@ export type DeployerStatus = {
   readonly commits: readonly string[]
   /** Whether its controller reports that the cluster has all of that. */
   readonly isSynced: boolean
+  /** Set for a HelmRelease whose chart is in Git, and that Flux upgrades only for a new version of that chart. */
+  readonly waitsForVersion?: true
   /** Whether it deploys to another cluster than its own. */
   readonly isRemote: boolean
   /** The name of a HelmRelease's Helm release. */

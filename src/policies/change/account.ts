@@ -21,6 +21,7 @@ export const outcomesOfCauses = {
   'deployer-fields': 'not-understood',
   'foreign-source': 'not-understood',
   'deployed-apart': 'not-understood',
+  'same-chart-version': 'not-understood',
   'forbidden-kind': 'not-understood',
   'fewer-requests': 'not-understood',
   'may-create-pods': 'not-understood',

@@ -24,7 +24,7 @@ export const isNetworkPolicy = ({ kind, apiVersion }: RawObject): boolean =>
 const isPolicyKind = (kind: string): boolean => /NetworkPolicy$|^CiliumCIDRGroup$|NetworkSet$|^Tier$/i.test(kind)
 
 export const isClusterWide = ({ kind }: Pick<RawObject, 'kind'>): boolean =>
-  /Cluster|Admin|Global|CIDRGroup|^Tier$/.test(kind)
+  /Cluster|Admin|Global|CIDRGroup|WebhookConfiguration$|^(?:Tier|APIService)$/.test(kind)
 
 export function enforcesGuarantee(object: RawObject): boolean {
   return isClusterWide(object) && guaranteeMark in recordOf(recordOf(object.value.metadata).annotations)

@@ -5,7 +5,7 @@ import { joinWithLimit } from '#base/text'
 import { printRelease } from '#policies/files/policy-release'
 import { acceptance, choice } from './choices'
 import type { RuleOpen } from './codes/rule-open'
-import { type AnySituation, type Item, type ListedItem, verbsOf } from './item'
+import type { AnySituation, Item, ListedItem } from './item'
 import { type JoinedItems, joinedFields, joinItems } from './join-items'
 
 /** The ids of the single rules keep working, so that one of them can get another answer. */
@@ -26,7 +26,7 @@ function causeOf(item: ListedItem): string | undefined {
   if (item.situation.kind !== 'rule-open' || item.kind !== 'open') return undefined
   const { release, hasChanged } = item.situation as RuleOpen
   if (release !== undefined) return `release ${printRelease(release)}`
-  return hasChanged || !verbsOf(item).includes('remove') ? undefined : item.habit?.key
+  return hasChanged ? undefined : item.habit?.key
 }
 
 function joinedItem(members: JoinedItems<RuleOpen>): ListedItem<RuleOpen> {

@@ -6,10 +6,13 @@ import { policyRefsOf } from '#network/policy/audit/default-deny'
 import type { ClassPairDenial, EndpointPair } from '#network/policy/audit/denials'
 import { evaluateEndpointPair, evaluateFlowEndpoints, type FlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import { hopsOfPair } from '#network/policy/audit/explain-pair'
+import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { decideHop, evaluateDirection } from '#network/policy/evaluate/evaluate-direction'
 import type { Hop } from '#network/policy/evaluate/hops'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import { classOf } from '#network/policy/evaluate/prepare-policies'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { isFromManifest } from '#objects/model/pod'
 import { directions, isPing } from '#policies/access/access'
 import { type Need, rulesOfUse } from '#policies/needs/need'
 import { refusedLookupsOf } from './judge-lookups'
@@ -114,7 +117,7 @@ export function judgeUse(sources: UseJudging, need: Port, use: ClassifiedUse): F
   const isPresentHarder = !use.isProbe && (hasDenyRules(evaluator) || present.target.isOnHost)
   const now =
     !isPing(need) && (next?.kind === 'unknown' || (isPresentHarder && !next))
-      ? evaluateEndpointPair(evaluator, present)
+      ? evaluateEndpointPair(evaluator, withAddresses(evaluator.policyIndex, present))
       : undefined
   if (!isPing(need) && next === undefined && now?.kind !== 'denied') return doubtOfRanges(sources, need, pair)
   const certain = next?.kind === 'denied' ? next.denials : now?.kind === 'denied' ? now.denials : []
@@ -133,6 +136,20 @@ export function judgeUse(sources: UseJudging, need: Port, use: ClassifiedUse): F
       denials.push({ direction, policies: policyRefsOf(directionRules.policies), isByRule })
   }
   return isDenied ? { denials } : why === undefined ? undefined : { denials, why }
+}
+
+/** A declared connection names its pods without their addresses. Those of the running pods show whether an ipBlock admits it. */
+function withAddresses(policyIndex: PolicyIndex, pair: EndpointPair): EndpointPair {
+  const withAddress = (end: AuditEndpoint): AuditEndpoint => {
+    if (end.endpoint.kind !== 'pod' || end.endpoint.pod.podIPs.length > 0) return end
+    const { pod } = end.endpoint
+    const running = policyIndex.cluster.pods.get(`${pod.meta.namespace}/${pod.meta.name}`)
+    // A rule can admit a pod with two addresses by either.
+    if (running?.podIPs.length !== 1 || isFromManifest(running)) return end
+    const endpoint = { ...end.endpoint, pod: { ...pod, podIPs: running.podIPs } }
+    return { ...end, endpoint, of: classOf(policyIndex, endpoint) }
+  }
+  return { ...pair, source: withAddress(pair.source), target: withAddress(pair.target) }
 }
 
 /** Returns the directions in which only an ipBlock admits a pod of the need. The verdict `denied` does not have them. */

@@ -18,7 +18,7 @@ const reasons: Readonly<Record<AccountCause, string>> = {
   'pod-annotations': 'the workload was evaluated, except for pod annotations that another program may act on',
   'not-deployed': 'nothing that was read deploys it',
   'other-namespace': 'it is for another namespace',
-  'unread-source': 'it could not be rendered or parsed',
+  'unread-source': 'it, or what includes it, could not be rendered or parsed',
   'other-deployment': 'nothing shows that this cluster gets that version',
   template: 'it is a template',
   'unread-file': 'it is neither a manifest nor a file of values',
@@ -26,6 +26,7 @@ const reasons: Readonly<Record<AccountCause, string>> = {
   'deployer-fields': 'it changes what is deployed, in a way that Portolan does not follow',
   'foreign-source': 'it deploys files that are not in this repository',
   'deployed-apart': 'a merge does not deploy it together with the rest of the change',
+  'same-chart-version': 'its chart keeps its version, so Flux goes on deploying the old chart',
   'forbidden-kind': 'the project of its Application forbids this kind, so Argo CD stops syncing that Application',
   'fewer-requests': 'a rule now admits fewer requests or TLS server names, and the review evaluates only connections',
   'may-create-pods': 'an operator may create pods for it, and no policy is known to select them',
@@ -40,6 +41,8 @@ const fixes: Partial<Record<AccountCause, string>> = {
   'deployer-fields': 'render what it deploys in both versions, and review the results',
   'foreign-source': 'render what it deploys, and review the result',
   'deployed-apart': 'merge the new rules first, and the rest once the cluster has them',
+  'same-chart-version': 'raise the version in Chart.yaml, or set spec.chart.spec.reconcileStrategy to Revision',
+  'unread-source': 'render both versions with your own tools, and review the results',
   'forbidden-kind': 'permit the kind in that field first, or move the file to an Application of another project',
   'fewer-requests': 'check that the clients of that port send only what the rule still admits',
   'may-create-pods':
@@ -77,12 +80,13 @@ export function wordUnjudged(account: readonly AccountEntry[], stopped: readonly
   return names.length === 0 ? [] : [`Portolan did not judge ${joinWithLimit([...new Set(names)], 3)}.`]
 }
 
-/** Returns one warning for each cause. A source that was not read has a warning of its own. */
+/** Returns one warning for each cause. A source that was not read has a warning of its own, unless only this file shows its change. */
 export function wordLeftOver(
   account: readonly AccountEntry[],
 ): readonly { readonly message: string; readonly hint?: string }[] {
   const leftOver = account.filter(
-    (entry) => isLeftOver(entry) && !isOnlyNamed(entry) && entry.cause !== 'unread-source',
+    (entry) =>
+      isLeftOver(entry) && !isOnlyNamed(entry) && (entry.cause !== 'unread-source' || entry.namespaces.length > 0),
   )
   return [...groupBy(leftOver, ({ cause }) => cause)].map(([cause, entries]) => {
     const names = joinWithLimit([...new Set(entries.map(({ file }) => file))], 5)

@@ -76,7 +76,15 @@ export function chooseDeployments(repository: GroupedRepository, scope: Namespac
     (entry) =>
       !declared.includes(entry) && (holding.includes(entry) ? areRivalsKnown : !otherOverlaysOf(repository).has(entry)),
   )
-  const peers = rest.filter((entry) => isDeployedLike(entry, chosen[0]) && (entry.isRelated || !entry.isPlain))
+  // The namespace of Argo CD's own objects has no deployer. It must not bring in a cluster-wide policy that nothing deploys.
+  const isDraft = (entry: EntryPoint): boolean =>
+    clusterWidePoliciesOf(entry).length > 0 &&
+    considered.some(({ isDeclared }) => isDeclared) &&
+    !isKnownDeployed(repository, entry) &&
+    appliedKeysOf(repository)(entry).length === 0
+  const peers = rest.filter(
+    (entry) => isDeployedLike(entry, chosen[0]) && (entry.isRelated || !entry.isPlain) && !isDraft(entry),
+  )
   const taken = chosen.length === 0 ? [] : [...chosen, ...undisputed(repository, peers, declared, areVersions)]
   const beside = considered.filter(
     (entry) =>

@@ -133,7 +133,7 @@ function neighborsOf(repository: GroupedRepository, pieces: readonly Piece[]): D
 }
 
 const deployedKind =
-  /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Rollout|Service|Namespace|ConfigMap|Secret|Ingress|HTTPRoute|(?:Pod|Service)Monitor)$/
+  /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Rollout|Service|Namespace|ConfigMap|Secret|Ingress|HTTPRoute|(?:Pod|Service)Monitor|(?:Validating|Mutating)WebhookConfiguration|APIService)$/
 
 /**
  * True for an object whose deployment the review evaluates.

@@ -31,7 +31,7 @@ export function withoutImageEdits(traced: Traced, surroundings: Surroundings): T
 }
 
 const partsOf = ({ failures, omitted }: Piece) => [...failures, ...omitted]
-const digestsOf = (piece: Piece): string => digestOf(partsOf(piece).map(({ digest }) => digest))
+export const digestsOf = (piece: Piece): string => digestOf(partsOf(piece).map(({ digest }) => digest))
 const reasonsOf = (piece: Piece): string => digestOf(partsOf(piece).map(({ reason }) => reason))
 
 /** A file that cannot be parsed is no chart. */

@@ -148,7 +148,7 @@ function templateFilesOf(repository: GroupedRepository, scope: NamespaceScope): 
 }
 
 /** The value of each `namespace` key, other than that of a Helm release. */
-function namespacesWrittenIn(text: string): readonly string[] {
+export function namespacesWrittenIn(text: string): readonly string[] {
   return [...text.matchAll(/(?<![\w./-])namespace["']?: *["']?([^\s"',}]*\{\{.*?\}\}|[^\s"',}]+)/g)]
     .map(([, name = '']) => name)
     .filter((name) => !/^\{\{-? *\$?\.Release\.Namespace *(?:\| *quote *)?-?\}\}$/.test(name))

@@ -39,6 +39,7 @@ import { type DecisionsFinder, openDecisions } from './find-decisions'
 import { findRoot, isUntrusted } from './find-root'
 import { type GroupedRepository, groupPieces, holds, type NamespaceScope } from './group-pieces'
 import { withoutImageEdits } from './image-edits'
+import { withoutLeftoverFailures } from './leftover-failures'
 import { lineageOf } from './lineage'
 import type { Tree } from './pair-trees'
 import { proveEdits, refusal } from './prove-edits'
@@ -209,7 +210,10 @@ async function readDirectory(given: string, all: OpenOptions, only: string | und
   const rejectChanges: OpenedRepository['rejectChanges'] = async (texts) =>
     rejectChangedState(state, await readDirectoryState(directory, isRead), texts)
   const surroundings = { root, directory, marks, applied, isOwnCluster, base, snapshots, listedPaths: settings.paths }
-  const traced = withoutImageEdits(await tracePolicies(root, options), surroundings)
+  const traced = withoutImageEdits(
+    withoutLeftoverFailures(await tracePolicies(root, options), surroundings),
+    surroundings,
+  )
   const grouped = groupPieces(withoutPruned(traced, root, base), surroundings)
   const isBase = tree !== undefined && base === undefined
   const repository = findsRemedies && !isBase ? { ...grouped, remedies: await findRemedies(grouped, only) } : grouped

@@ -82,6 +82,8 @@ export type Piece = Pick<Delivery, 'entry' | 'by' | 'definedIn'> & {
   readonly outline?: readonly RawObject[] | undefined
   /** Set if it was not read in full, and a change edits only the image tags and the resources in its values. */
   readonly changesOnlyImages?: true
+  /** Set if nothing deploys it, it fails as it does in the base, and other pieces render all that a change edits in it. */
+  readonly isLeftover?: true
 }
 
 type OwnPiece = Piece & { readonly slots: readonly [Slot] }

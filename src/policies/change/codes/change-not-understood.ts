@@ -40,11 +40,14 @@ export function notUnderstoodItems(
       meaning: `not understood ${meaning}`,
       isCommon: true,
       extent: entries.map(({ digest }) => digest),
-      title:
-        cause === 'forbidden-kind'
-          ? `Argo CD would refuse ${object ?? file}`
-          : `Portolan cannot tell what the change to ${object ?? file} does${place}`,
+      title: titleOf(cause, object ?? file, place),
       situation: { kind: 'change-not-understood', file, cause, details },
     }).map((item) => ({ ...item, namespace }))
   })
+}
+
+function titleOf(cause: AccountEntry['cause'], subject: string, place: string): string {
+  if (cause === 'forbidden-kind') return `Argo CD would refuse ${subject}`
+  if (cause === 'same-chart-version') return `Flux would not deploy the change to ${subject}`
+  return `Portolan cannot tell what the change to ${subject} does${place}`
 }

@@ -78,7 +78,7 @@ function openItem(view: OpenRulesView, id: string, same: readonly [WideRule, ...
   const release = releaseOfPolicy(view, policy)
   const isUnlocked = isEditable(view, policy) && !view.parsed.locks.has(name)
   // The ids of a review without files are for a later one that has them.
-  const canRemove = view.input.isApplied ? release === undefined : isUnlocked
+  const canRemove = release === undefined && (view.input.isApplied === true || isEditable(view, policy))
   const meta = policiesByName(view.context.cluster).get(name)?.meta
   const isHandwritten = isUnlocked && meta !== undefined && !isOfPortolan(meta)
   return {

@@ -16,6 +16,7 @@ import { isTemplate } from '../../repository/apply-gitops'
 import { readTemplateFiles } from '../../repository/template-files'
 import { isDeployed } from '../deployed-objects'
 import { type GroupedRepository, isUnplaced } from '../group-pieces'
+import { hasNoNamespace } from '../unplaced-policies'
 import { changedPodAnnotations } from './changed-pod-annotations'
 import { differingFiles, relatedPiecesOf } from './differing-files'
 import { differingObjects, type ObjectDifference } from './differing-objects'
@@ -32,6 +33,7 @@ import { judgeInputOfGenerated } from './judge-generated'
 import { judgeOtherKind } from './judge-other-kinds'
 import { narrowedRequestFields } from './narrowed-requests'
 import { operatorResourcesOf } from './operator-resources'
+import { findStaleCharts } from './stale-charts'
 
 /** `names` are the files that differ, and `templates` those with policies or workloads that no renderer reads. */
 export type ChangedFiles = { readonly names: readonly string[]; readonly templates: ReadonlySet<string> }
@@ -87,7 +89,11 @@ function createObjectJudge(
 ): (difference: ObjectDifference) => AccountVerdict {
   const isEvaluated = ({ latest: { object } }: ObjectDifference): boolean =>
     isNetworkPolicy(object) || isDeployed(object)
-  const held = findHeldBack(differences.filter(isEvaluated))
+  const evaluated = differences.filter(isEvaluated)
+  const held = findHeldBack(evaluated)
+  const stale = findStaleCharts(sides)
+  // A workload that keeps its old version matters only if another part of the change counts on the new one.
+  const isDeployedInPart = evaluated.some(({ latest }) => !stale.has(latest.piece))
   const policies = relatedPiecesOf(sides[1]).flatMap(({ objects }) => objects.filter(isNetworkPolicy))
   const resources = operatorResourcesOf(sides[1])
   const isJudged = judged === undefined ? () => true : createJudgedTest(judged, differences)
@@ -101,9 +107,16 @@ function createObjectJudge(
     if (templateGaps(object).length > 0) return { cause: 'template' }
     if (!isEvaluated(difference)) return judgeOtherKind(difference, { policies, resources })
     if (isNetworkPolicy(object) && isTemplate(object)) return { cause: 'unread-source' }
-    if (!isJudged(difference)) return { cause: 'other-deployment' }
+    if (!isJudged(difference)) return judgeUnjudged(sides, difference, namespace)
     const refusal = judgeProject(sides, difference)
     if (refusal !== undefined) return refusal
+    const { piece } = difference.latest
+    if (stale.has(piece) && (isNetworkPolicy(object) || isDeployedInPart))
+      return {
+        cause: 'same-chart-version',
+        details: [piece.by?.owner ?? []].flat(),
+        namespaces: home === undefined ? everyNamespaceOf(sides) : [home],
+      }
     const hold = held.get(difference)
     if (hold !== undefined)
       return { cause: 'deployed-apart', details: [hold], namespaces: home === undefined ? [] : [home] }
@@ -117,6 +130,25 @@ function createObjectJudge(
     const details = changedPodAnnotations(difference)
     return { cause: details.length === 0 ? 'object' : 'pod-annotations', details }
   }
+}
+
+/**
+ * Returns the verdict for an object that no judged deployment has. It is another cluster's, unless it is a policy without a
+ * namespace, or a deployer takes files that Portolan cannot locate.
+ */
+function judgeUnjudged(sides: Sides, { latest }: ObjectDifference, only: string | undefined): AccountVerdict {
+  const { object, piece, repository } = latest
+  const isDeclared = repository.entryPoints.some(
+    ({ pieces, isDeclared, isSample }) => (isDeclared || isSample) && pieces.includes(piece),
+  )
+  const hasUnlocatedFiles = relatedPiecesOf(sides[1]).some(
+    ({ by, slots }) => by?.isFluxKustomization === true && by.blocker !== undefined && slots.length === 0,
+  )
+  const present = everyNamespaceOf(sides)
+  const lacksNamespace = isNetworkPolicy(object) && hasNoNamespace(repository, piece, object, { present, only })
+  if (isDeclared || !(hasUnlocatedFiles || lacksNamespace)) return { cause: 'other-deployment' }
+  const home = isUnplaced(object) ? undefined : namespaceOf(object)
+  return { cause: 'other-deployment', namespaces: home === undefined ? present : [home] }
 }
 
 const workloadKind = /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Rollout)$/

@@ -2,15 +2,18 @@
 
 import { memoize } from '#base/memoize'
 import type { AccountVerdict } from '#policies/change/account'
+import { mayHavePolicy } from '#policies/files/policy-manifest'
 import { isReviewFile } from '#policies/store/decisions'
 import { basename, dirname, join, relative } from '#system/paths'
 import { isWithin } from '../../repository/boundary'
 import { isSideline } from '../../repository/find-units'
 import { settingsFileName } from '../../repository/settings'
 import type { GroupedRepository } from '../group-pieces'
+import { identityOf } from '../lineage'
 import type { Piece } from '../trace-policies'
 import { inputsOfPiece, relatedPiecesOf } from './differing-files'
-import { causeOfReaders, namespacesBelow, type Sides } from './judge-deployers'
+import { namespacesBelow, type Sides } from './judge-deployers'
+import { judgeTemplate, judgeUnreadFile, type Versions } from './judge-unread'
 
 /** The languages from which other tools generate manifests. */
 const generatesManifests = /\.(?:jsonnet|libsonnet|cue|dhall|pkl)$/i
@@ -19,14 +22,21 @@ const generatesManifests = /\.(?:jsonnet|libsonnet|cue|dhall|pkl)$/i
 export function judgeFile(sides: Sides, name: string, templates: ReadonlySet<string>): AccountVerdict {
   if (isReviewFile(name)) return { cause: 'decisions' }
   if (name === settingsFileName) return { cause: 'settings' }
-  if (templates.has(name)) return { cause: 'template' }
-  const [old = '', next = ''] = sides.map(({ root, textOf }) => (isText(name) ? textOf(join(root, name)) : undefined))
+  const versionsOf = (): Versions => {
+    const [before = '', after = ''] = sides.map(({ root, textOf }) => textOf(join(root, name)))
+    return [before, after]
+  }
+  if (templates.has(name))
+    return versionsOf().some(mayHavePolicy) ? { cause: 'template' } : judgeTemplate(sides, versionsOf())
+  const [old, next] = isText(name) ? versionsOf() : ['', '']
   const readers = sides.flatMap((side) => readersOf(side, name))
   const ofArgo = sides.flatMap((side) => applicationsAt(side, dirname(name)))
   const changesArgo = basename(name).startsWith('.argocd-source') || directivesOf(old) !== directivesOf(next)
   if (changesArgo && ofArgo.length > 0) return { cause: 'deployer-fields', namespaces: namespacesBelow(sides, ofArgo) }
-  const [unreadBefore = [], unreadAfter = []] = sides.map((side) => unreadReadersOf(side, name))
-  if (unreadAfter.length > 0) return { cause: causeOfReaders(unreadAfter) }
+  const [unreadBefore = [], unreadAfter = []] = sides.map((side) =>
+    unreadReadersOf(side, name).filter((piece) => !leftoversIn(sides[1]).has(identityOf(side.root, piece))),
+  )
+  if (unreadAfter.length > 0) return judgeUnreadFile(sides, unreadAfter, versionsOf())
   if (unreadBefore.length > 0) return { cause: 'unread-source' }
   if (sides.some((side) => filesWithObjects(side).has(name)))
     return { cause: readers.some(({ slots }) => slots[0]?.kind === 'chart') ? 'rendered' : 'same-objects' }
@@ -68,6 +78,11 @@ function unreadReadersOf(repository: GroupedRepository, name: string): readonly 
     failures.some(({ file }) => file === undefined || relative(repository.root, file) === name),
   )
 }
+
+const leftoversIn = memoize(
+  ({ root, pieces }: GroupedRepository) =>
+    new Set(pieces.flatMap((piece) => (piece.isLeftover ? identityOf(root, piece) : []))),
+)
 
 const inputsIn = memoize((repository: GroupedRepository) =>
   memoize((piece: Piece) => new Set(inputsOfPiece(repository, piece).map((file) => relative(repository.root, file)))),

@@ -1,6 +1,5 @@
 /** Judges a change to an object that the review does not evaluate. The names of its fields can stop a change, and never prove it harmless. */
 
-import { recordsIn } from '#base/json'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { AccountVerdict } from '#policies/change/account'
 import { valueAtPath } from '../../repository/targets'
@@ -27,7 +26,7 @@ export function judgeOtherKind(
   { before, after, latest: { object } }: ObjectDifference,
   others: OtherObjects,
 ): AccountVerdict {
-  if (harmlessGroup.test(object.apiVersion) || harmlessCoreKind.test(object.kind)) return { cause: 'harmless-kind' }
+  if (isHarmlessKind(object)) return { cause: 'harmless-kind' }
   // Pods that leave need no rule.
   if (after === undefined) return { cause: 'no-pods-or-ports' }
   const fields = changedFields(contentOf(before?.object), contentOf(object))
@@ -47,6 +46,10 @@ export function judgeOtherKind(
   return details.length === 0 ? { cause: 'no-pods-or-ports' } : { cause: 'unevaluated-object', details, namespaces }
 }
 
+export function isHarmlessKind({ apiVersion, kind }: Pick<RawObject, 'apiVersion' | 'kind'>): boolean {
+  return harmlessGroup.test(apiVersion) || harmlessCoreKind.test(kind)
+}
+
 /** Deeper fields with these names are usually about something else, such as the resources that a rule matches. */
 const maxPodDepth = 3
 
@@ -55,13 +58,7 @@ function contentOf(object: RawObject | undefined): unknown {
   return content
 }
 
-/** A webhook or an API service has no namespace, and names that of its Service. */
-function namespacesOf(object: RawObject): readonly string[] {
-  const { value } = object
-  const services = [...recordsIn(value.webhooks).map(({ clientConfig }) => clientConfig), value.spec]
-  const names = [
-    valueAtPath(value, 'metadata', 'namespace'),
-    ...services.map((owner) => valueAtPath(owner, 'service', 'namespace')),
-  ]
+function namespacesOf({ value }: RawObject): readonly string[] {
+  const names = [valueAtPath(value, 'metadata', 'namespace'), valueAtPath(value.spec, 'service', 'namespace')]
   return [...new Set(names.filter((name) => typeof name === 'string'))]
 }

@@ -86,8 +86,9 @@ const definitionsIn = memoize(
     ),
 )
 
-/** A release and an Application with only a chart get their definition from the commit of their parent. */
+/** A release and an Application with only a chart get their definition from the commit of their parent. A chart that waits for a new version can be from any earlier commit. */
 function commitsOf(deployers: AppliedDeployers, deployer: AppliedDeployer): readonly string[] {
+  if (deployer.waitsForVersion) return []
   return deployer.commits.length > 0
     ? deployer.commits
     : deployers.parentsOf(deployer).flatMap(({ commits }) => commits)
