@@ -167,19 +167,19 @@ function compile(
     deployed,
   }
   const ledger = createLedger(sources, clusterNeeds, policies, rollout)
-  const withoutOwnRules = (further: readonly Cluster[] = []): Ledger => {
+  const possible = alternatives.map(withoutTemporary)
+  const withoutOwnRules = (main = context.cluster, others = possible): Ledger => {
     const emptied = (state: Cluster): PolicyIndex => policiesOf(emptyOwnPolicies(state, [...parsed.values()]))
-    return createLedger(sources, clusterNeeds, emptied(context.cluster), {
-      ...rollout,
-      alternatives: [...alternatives.map(withoutTemporary), ...further].map(emptied),
-    })
+    return createLedger(sources, clusterNeeds, emptied(main), { ...rollout, alternatives: others.map(emptied) })
   }
   const alsoWithout: Compiled['alsoWithout'] = (names) => {
-    const further = [context.cluster, ...alternatives.map(withoutTemporary)].map((one) => withoutPolicies(one, names))
-    const all = [...rollout.alternatives, ...further.map(policiesOf)]
+    const main = withoutPolicies(context.cluster, names)
+    const further = possible.map((one) => withoutPolicies(one, names))
+    const all = [...rollout.alternatives, ...[main, ...further].map(policiesOf)]
     return {
       ...createLedger(sources, clusterNeeds, policies, { ...rollout, alternatives: all }),
-      withoutOwnRules: () => withoutOwnRules(further),
+      // The rules of a pattern follow from the main policies alone.
+      withoutOwnRules: () => withoutOwnRules(main, [context.cluster, ...possible, ...further]),
     }
   }
   const trials = listTrials(cluster, (evidence.clock ?? evidence.now) / 1000)
