@@ -30,7 +30,7 @@ beforeAll(async () => {
 afterAll(async () => expect(await demo.stop()).toBe(0))
 
 const map = () => `${demo.url}/map?namespace=shop`
-const builder = '/policy?target=shop/StatefulSet/db&recycledIps=true'
+const builder = '/policy?target=shop/db&recycledIps=true'
 const impact = (page: Page) => page.getByRole('region', { name: 'Impact' })
 
 test('six answers lead from Overview to the intruder failing, and the archive has the files of the command', async () => {
@@ -179,21 +179,21 @@ test('Build policy drafts a policy, and the rule list, YAML and denied flows upd
   await page.getByLabel('Allow recycled IPs').click()
   await textOf(impact(page)).toContain('No connection would be denied')
   // The rule for the unattributed IP admits the pod that has this IP now.
-  await textOf(impact(page)).toMatch(/allows traffic that was dropped.*analytics\/Deployment\/report/s)
+  await textOf(impact(page)).toMatch(/allows traffic that was dropped.*analytics\/report/s)
   await textOf(page.locator('.rule', { hasText: 'Allows dropped traffic' }).locator('b')).toBe('10.244.1.31/32')
 
   const editor = page.getByRole('textbox', { name: 'Policy YAML' })
   await editor.press('ControlOrMeta+Home')
   await page.keyboard.type('# reviewed\n')
   await button(page, 'Remove ingress rule app=catalog').click()
-  await textOf(impact(page)).toMatch(/\d connections would be denied.*shop\/Deployment\/catalog/s)
+  await textOf(impact(page)).toMatch(/\d connections would be denied.*shop\/catalog/s)
   const yaml = String(await downloaded(page, 'Download'))
   expect(yaml).toMatch(/^# reviewed\n/)
   expect(yaml).not.toContain('app: catalog')
   await button(page, 'Copy').click()
   await expect.poll(() => page.evaluate('navigator.clipboard.readText()'), patiently).toBe(yaml)
 
-  await button(page, /^Allow shop\/Deployment\/catalog/).click()
+  await button(page, /^Allow shop\/catalog/).click()
   await button(page, 'Remove ingress rule app=catalog').click()
   await button(page, 'Add ingress rule').click()
   await page.getByLabel('Pod labels or CIDR').fill('app=catalog')
@@ -212,7 +212,7 @@ test('Build policy drafts a policy, and the rule list, YAML and denied flows upd
   await button(page, 'Diff with current').click()
   await textOf(page.getByRole('region', { name: 'Diff' })).toMatch(/^- +app: web$/m)
   await textOf(page.getByRole('region', { name: 'Access changes' })).toMatch(
-    /No longer allowed from .*shop\/Deployment\/web.* on 5432\/TCP/,
+    /No longer allowed from .*shop\/web.* on 5432\/TCP/,
   )
   await button(page, 'CiliumNetworkPolicy').click()
   await button(page, /^Remove ingress rule .*app=catalog/).click()
@@ -251,7 +251,7 @@ test('an item links to its flows, a usual connection can be blocked, and an old 
   await link(page, 'Its flows').click()
   await textOf(page.locator('.flow')).toMatch(/blog.*cdn\.metrics-sync/s)
   await page.goBack()
-  await button(page, /connections recur/).click()
+  await button(page, /regular connections/).click()
   await button(rows(page).filter({ hasText: 'marketing/blog → search/index:9200' }), 'Block').click()
   await answer(page, /^Allow/).click()
   await button(page, 'Summary').click()
@@ -323,10 +323,7 @@ test('the map can be filtered by time range, focused workload and view mode, als
 
   await page.goto(map())
   await button(page, 'Allowed, never used').click()
-  await edgesOf(page).toEqual([
-    'shop/Deployment/checkout to shop/StatefulSet/cache: 6379/TCP unused',
-    'shop/Deployment/web to shop/StatefulSet/db: 5432/TCP unused',
-  ])
+  await edgesOf(page).toEqual(['shop/checkout to shop/cache: 6379/TCP unused', 'shop/web to shop/db: 5432/TCP unused'])
   await link(page, 'Rules by policy').click()
   await textOf(page.getByRole('row', { name: /shop\/db-access/ })).toMatch(/Used\s+From/)
 })
@@ -334,7 +331,7 @@ test('the map can be filtered by time range, focused workload and view mode, als
 test('the declared map marks unused and undeclared edges, and its link has a fixed time range', async () => {
   const { page } = await open(map(), { permissions: ['clipboard-read', 'clipboard-write'] })
   await button(page, 'Declared').click()
-  await edgesOf(page).toContain('shop/Deployment/checkout to shop/StatefulSet/cache: 6379/TCP unused')
+  await edgesOf(page).toContain('shop/checkout to shop/cache: 6379/TCP unused')
   await edgesOf(page).toContainEqual(expect.stringMatching(/report to .*catalog: 8080\/TCP undeclared/))
   await button(page, 'Copy link').click()
   await button(page, 'Copied').waitFor()

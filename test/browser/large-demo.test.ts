@@ -103,9 +103,10 @@ test('a custom time range filters the Problems page, in the browser’s time zon
   )
 })
 
-test('the policies open from a namespace of Overview, and lead to its review', async () => {
+test('the policies open from the page of a workload, and lead to its review', async () => {
   const { page } = await open(demo.url)
   await link(page, 'orders').click()
+  await link(page, 'Policies of orders').click()
   await textOf(page.locator('.w-policy b')).toBe('NetworkPolicy orders/postgres')
   await link(page, 'Change them in Review').click()
   await textOf(page.getByRole('article', { name: 'Question' })).toContain('orders/')

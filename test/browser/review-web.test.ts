@@ -136,9 +136,9 @@ test('rows are sorted, searched and answered together, and one answer takes the 
   const { page } = await open((await serve(newDirectory(), '-n', own)).review)
   await page.getByLabel('Group by owner').click()
   await textOf(list(page).locator('h2')).toContain(`Team ${company.namespaces[own].team}`)
-  await button(list(page), /connections recur/).click()
+  await button(list(page), /regular connections/).click()
   await page.reload()
-  await textOf(list(page).locator('[aria-current=true]')).toContain('connections recur')
+  await textOf(list(page).locator('[aria-current=true]')).toContain('regular connections')
   const titles = () => rows(page).locator('b').allTextContents()
   const ascending = (await titles()).sort()
   await button(item(page), 'Name').dblclick()
@@ -432,7 +432,7 @@ test('READY says that one direction stays open, and the scope closes it later', 
   await button(page, 'Scope').click()
   await button(page, 'Both directions').click()
   await button(page, 'Use this scope').click()
-  await textOf(list(page)).toContain('connections recur')
+  await textOf(list(page)).toContain('regular connections')
 })
 
 test('the server needs its token, and refuses a foreign Host or Origin', async () => {

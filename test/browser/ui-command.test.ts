@@ -20,7 +20,7 @@ afterAll(async () => {
 
 test('without flows the map opens on the declared dependencies, with one layout in every window', async () => {
   const { page } = await open(ui.url)
-  await edgesOf(page).toContain('shop/Deployment/catalog to shop/StatefulSet/db: 5432/TCP allowed')
+  await edgesOf(page).toContain('shop/catalog to shop/db: 5432/TCP allowed')
   const places = () => page.locator('.card').evaluateAll((cards) => cards.map((card) => card.getAttribute('transform')))
   const before = await places()
   await button(page, /catalog to .*db:/).click()
@@ -36,7 +36,7 @@ test('without flows the map opens on the declared dependencies, with one layout 
 test('the map of what policy allows follows changes to the files', async () => {
   const { page } = await open(ui.url)
   await button(page, 'Allowed').click()
-  await edgesOf(page).toContain('shop/Deployment/web to shop/StatefulSet/db: 5432/TCP allowed')
+  await edgesOf(page).toContain('shop/web to shop/db: 5432/TCP allowed')
   expect(await button(page, /report to .*db:/).count()).toBe(0)
   await button(page, /web to .*db:/).click()
   await textOf(details(page)).toContain('Ingress: NetworkPolicy shop/db-access spec.ingress[')
@@ -49,9 +49,7 @@ test('the map of what policy allows follows changes to the files', async () => {
   await page.getByLabel('Declared dependencies').click()
   await button(page, 'Remove ingress rule app=web').click()
   await button(page, 'Diff with current').click()
-  await textOf(page.getByRole('region', { name: 'Access changes' })).toMatch(
-    /No longer allowed from shop\/Deployment\/web/,
-  )
+  await textOf(page.getByRole('region', { name: 'Access changes' })).toMatch(/No longer allowed from shop\/web/)
   await link(page, 'Policies of shop').click()
   await link(page, 'Change them in Review').click()
   const title = 'ingress-nginx/controller → shop/web:8443'
@@ -70,7 +68,7 @@ test('the map of what policy allows follows changes to the files', async () => {
     .poll(async () => (await fetch(`${ui.url}/api/v1/map?mode=allowed`)).text(), patiently)
     .toContain('any-workload')
   await page.reload()
-  await edgesOf(page).toContain('any-workload to shop/StatefulSet/db: all ports allowed')
+  await edgesOf(page).toContain('any-workload to shop/db: all ports allowed')
   await link(page, 'Flows').click()
   await textOf(page.getByRole('main')).toContain('needs recorded flows')
 })

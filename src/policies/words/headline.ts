@@ -67,18 +67,24 @@ function wordStatus(review: Review, items: readonly AnyItem[], unit: CountedUnit
   const { status, isCluster, reports, summary } = review
   const [only] = isCluster ? [] : reports
   const { stillBlocked, stillOpen = [] } = summary
+  const reconnecting =
+    stillOpen.length === 0 ? [] : [`${wordReconnecting(stillOpen.length)}, until you apply these files.`]
   const outage = [
     ...(stillBlocked.length === 0
       ? []
       : [`The cluster blocks ${counted(stillBlocked.length, 'connection')} that these files allow: apply them.`]),
-    ...(stillOpen.length === 0 ? [] : [`${wordReconnecting(stillOpen.length)}, until you apply these files.`]),
+    ...reconnecting,
   ]
   const isClosed = reports.every(({ affectsStatus, enforced }) => !affectsStatus || enforced.length > 0)
   if (status === 'ready' && outage.length > 0 && isClosed) return outage
   if (status === 'ready')
-    return only
-      ? [...outage, wordReadyNamespace(only, review.hasFiles)]
-      : [...outage, wordReadyCluster(review), ...wordOpenDirections(review)]
+    return [
+      ...(only
+        ? [wordReadyNamespace(only, review.hasFiles)]
+        : [wordReadyCluster(review), ...wordOpenDirections(review)]),
+      ...(stillBlocked.length === 0 ? [] : [`Applying the files also unblocks ${joinWithLimit(stillBlocked, 2)}.`]),
+      ...reconnecting,
+    ]
   if (status === 'not-started') return [...outage, wordProgress(reports)]
   const shared = only?.sharedItems.length ? [`Another namespace lists ${joinWithLimit(only.sharedItems, 5)}.`] : []
   const causes = [

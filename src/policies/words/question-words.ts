@@ -156,13 +156,18 @@ function countOpenRules(items: readonly QuestionItem[]): number {
 function titleOfUsual(items: readonly QuestionItem[]): string {
   const count = items.filter(({ kind }) => kind === 'denied').length
   if (count === 0) return `${counted(items.length, 'namespace has', 'namespaces have')} no default deny yet.`
-  return `${counted(count, 'connection recurs, or is both declared and recorded', 'connections recur, or are both declared and recorded')}.`
+  return `Allow ${counted(count, 'regular connection')}?`
 }
+
+const usualMeaning = 'A regular connection recurs, or is both declared and recorded.'
 
 function notesOf(question: Question): readonly FactLine[] {
   const items = itemsOf(question)
   if (question.topic === 'usual')
-    return [...(items.some(({ recorded }) => recorded) ? [usualCaution] : []), ...wordUsualOnlyHere(items)].map(note)
+    return [
+      ...(items.some(({ recorded }) => recorded) ? [usualMeaning, usualCaution] : []),
+      ...wordUsualOnlyHere(items),
+    ].map(note)
   if (question.topic === 'open-rules')
     return items.flatMap(({ facts: [situation] }) =>
       situation.kind === 'rule-open' && situation.release !== undefined ? wordRelease(situation.release) : [],

@@ -4,6 +4,7 @@ import { didYouMean } from '#base/closest-name'
 import { distinctValues } from '#base/distinct-values'
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { shortNamesAmong } from '#base/short-names'
 import { joinWithLimit, pluralize } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { type Coverage, coverageOf, gapFinding } from '#diagnosis/context/coverage/coverage'
@@ -306,7 +307,7 @@ export function rejectEmptySelection(
       ? isDeclared
         ? 'the input has no workload'
         : 'the flows include no workload; use other flows or a longer time range'
-      : `there are ${joinWithLimit(names)}; name one of them`
+      : `there are ${joinWithLimit(names.map(shortNamesAmong(known)))}; name one of them`
   const whom = isDeclared
     ? `no workload matches ${request || '--all-namespaces'}`
     : name === undefined

@@ -187,14 +187,12 @@ function focusOn({ batches, workloads }: MatrixStream, wanted: string): readonly
   ).flat()
   if (found.length > 0 || workloads.some((end) => isNamed(end, wanted))) return found
   const names = workloads.map(({ name }) => name).sort(compareText)
-  const known = names.length === 0 ? 'the input has no workload' : `there are ${joinWithLimit(names)}`
+  // The matrix has the kind in brackets, which --focus needs only if two workloads share a name.
+  const bare = names.map((name) => name.replace(/\[.*/, ''))
+  const shown = bare.map((name, at) => (bare.indexOf(name) === bare.lastIndexOf(name) ? name : (names[at] ?? name)))
+  const known = names.length === 0 ? 'the input has no workload' : `there are ${joinWithLimit(shown)}`
   throw new QueryError(
     'usage.not-found',
-    `--focus ${wanted}: there is no such workload${
-      didYouMean(
-        wanted,
-        names.map((name) => name.replace(/\[.*/, '')),
-      ) ?? `: ${known}`
-    }`,
+    `--focus ${wanted}: there is no such workload${didYouMean(wanted, bare) ?? `: ${known}`}`,
   )
 }

@@ -1,7 +1,9 @@
 /** Details of the selected link: its incidents, ports, history and policies. */
+
 import { Route, Rows3, ShieldCheck } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { Link as Anchor } from 'wouter'
+import { shortNamesAmong } from '#base/short-names'
 import { isHandshakeFailure } from '#flows/assess-health'
 import { anyWorkloadId, hasFailure, type MapEdge } from '#query/map/network-map'
 import type { Link } from '#query/map/visible-graph'
@@ -41,6 +43,7 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
   const question = isSingle && !isCheckout ? questionOf(from, to, edge) : undefined
   const isDenied = edge.problem?.cause === 'denied' || (edge.policies?.length ?? 0) > 0
   const problems = new Map(selected.edges.flatMap(({ problem }) => (problem ? [[problem.message, problem]] : [])))
+  const nameOf = shortNamesAmong(selected.edges.flatMap((one) => [one.from, one.to]))
   const hasRecords = selected.connections > 0 && !isCheckout
   const workload = [to, from].find(({ kind, role }) => kind === 'workload' && role !== 'entry' && role !== 'absent')
   const policy = isSingle &&
@@ -105,7 +108,7 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
               <b>{one.port}</b>
               {!isSingle && (
                 <small>
-                  {one.from} → {one.to}
+                  {nameOf(one.from)} → {nameOf(one.to)}
                 </small>
               )}
               {one.target?.includes('://') && <small className="wraps">{one.target}</small>}

@@ -1,6 +1,8 @@
 /** Draws the visible graph with its legend, zoom controls and export buttons. */
+
 import { Download, Maximize, Minus, Plus, ShieldCheck } from 'lucide-react'
 import { type ReactNode, useMemo, useRef } from 'react'
+import { shortNamesAmong } from '#base/short-names'
 import type { Graph, Link } from '#query/map/visible-graph'
 import { IconButton } from '../parts/controls'
 import { useApplied } from '../policy/use-applied'
@@ -56,6 +58,7 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
     applied.flatMap(({ name, enforced: directions }) => (directions.length > 0 ? name : [])),
   )
   const chosen = params.getAll(params.has('in') ? 'in' : 'namespace')
+  const nameOf = useMemo(() => shortNamesAmong(graph.cards.map(({ id }) => id)), [graph])
   const layout = useMemo(() => extendLayout(base, graph, widths), [base, graph, widths])
   const firstCounts = useMemo(() => new Map(arranged.links.map((link) => [link.id, link.connections])), [arranged])
   const links = useMemo(
@@ -151,7 +154,14 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
             })}
             {curves.filter(({ link }) => isFailing(link)).map(lineOf)}
             {labels.map(({ curve, at }) => (
-              <LinkLabel at={at} key={curve.link.id} curve={curve} state={stateOf(curve.link)} onSelect={onSelect} />
+              <LinkLabel
+                at={at}
+                key={curve.link.id}
+                curve={curve}
+                state={stateOf(curve.link)}
+                onSelect={onSelect}
+                nameOf={nameOf}
+              />
             ))}
           </svg>
         </div>

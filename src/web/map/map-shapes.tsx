@@ -170,11 +170,16 @@ export function LinkLabel({
   at,
   state,
   onSelect,
-}: LinkProps & { readonly at: Point; readonly onSelect: (id: string) => void }): ReactNode {
+  nameOf,
+}: LinkProps & {
+  readonly at: Point
+  readonly onSelect: (id: string) => void
+  readonly nameOf: (id: string) => string
+}): ReactNode {
   const text = linkLabel(link)
   const width = labelWidth(text)
   const volume = link.connections > 0 ? `, ${plural(link.connections, 'connection')}` : ''
-  const description = `${link.from} to ${link.to}: ${portsOf(link).join(', ')} ${link.edges.find(({ problem }) => problem)?.problem?.label ?? (['undeclared', 'possible'].includes(linkStyleOf(link)) ? linkStyleOf(link) : link.verdict)}${volume}`
+  const description = `${nameOf(link.from)} to ${nameOf(link.to)}: ${portsOf(link).join(', ')} ${link.edges.find(({ problem }) => problem)?.problem?.label ?? (['undeclared', 'possible'].includes(linkStyleOf(link)) ? linkStyleOf(link) : link.verdict)}${volume}`
   return (
     <g
       className={`edge pill ${linkStyleOf(link)} ${state}`}

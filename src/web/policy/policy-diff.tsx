@@ -1,10 +1,13 @@
 /** Compares the draft with the policies that select the workload now: who gains or loses access, then a line diff. */
+
 import { useQuery } from '@tanstack/react-query'
 import { diffLines } from 'diff'
 import type { ReactNode } from 'react'
 import { parseAllDocuments, stringify } from 'yaml'
+import { shortNamesAmong } from '#base/short-names'
 import { joinWithLimit } from '#base/text'
 import { api, bodyOf } from '../api/client'
+import { useTargets } from '../api/use-server'
 import { Notice } from '../parts/states'
 
 type Props = { readonly target: string; readonly current: string | null; readonly draft: string }
@@ -20,6 +23,7 @@ function AccessChanges({ target, draft }: Omit<Props, 'current'>): ReactNode {
     queryKey: ['access', target, draft],
     queryFn: () => bodyOf(api.POST('/api/v1/builder/access', { params: { query: { target } }, body: { yaml: draft } })),
   })
+  const nameOf = shortNamesAmong(useTargets().data?.workloads ?? [])
   return (
     <section className="access" aria-label="Access changes">
       {error && <Notice>{error.message}</Notice>}
@@ -27,7 +31,7 @@ function AccessChanges({ target, draft }: Omit<Props, 'current'>): ReactNode {
       {data?.items.map(({ change, direction, ports, peers }) => (
         <p key={`${change} ${direction} ${ports}`}>
           <span className={`badge ${effects[change].tone}`}>{effects[change].title}</span>{' '}
-          {direction === 'ingress' ? 'from' : 'to'} {joinWithLimit(peers, 5)} on {ports}
+          {direction === 'ingress' ? 'from' : 'to'} {joinWithLimit(peers.map(nameOf), 5)} on {ports}
         </p>
       ))}
     </section>

@@ -1,7 +1,9 @@
 /** Which recorded flows the draft would deny, and its lint findings. */
+
 import type { ReactNode } from 'react'
+import { shortNamesAmong } from '#base/short-names'
 import type { FindingRecord, FlowSet, PolicyReview } from '#wire/analysis-record'
-import { useServer } from '../api/use-server'
+import { useServer, useTargets } from '../api/use-server'
 import { FindingList } from '../parts/finding-list'
 import { plural, printAgo } from '../parts/format'
 import { Notice } from '../parts/states'
@@ -98,6 +100,7 @@ export function FlowSetList({
   readonly flows: FlowSet
   readonly allower?: AllowFlowAction
 }): ReactNode {
+  const nameOf = shortNamesAmong(useTargets().data?.workloads ?? [])
   return (
     <ul className="lines">
       {items.map((flow) => {
@@ -106,13 +109,18 @@ export function FlowSetList({
         return (
           <li key={`${source} ${destination} ${port}`} className="row">
             <span className="spacer">
-              {source} → {destination}
+              {nameOf(source)} → {nameOf(destination)}
               <small>
                 {port} · {plural(connections, 'connection')}, last {printAgo(lastSeen)}
               </small>
             </span>
             {allow && (
-              <button type="button" className="button" aria-label={`Allow ${source} to ${destination}`} onClick={allow}>
+              <button
+                type="button"
+                className="button"
+                aria-label={`Allow ${nameOf(source)} to ${nameOf(destination)}`}
+                onClick={allow}
+              >
                 Allow
               </button>
             )}

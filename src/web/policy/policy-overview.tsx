@@ -1,6 +1,8 @@
 /** The applied policies of a namespace or a workload, or of the cluster, with links to Review and to the builder. */
+
 import type { ReactNode } from 'react'
 import { Link } from 'wouter'
+import { withoutKind } from '#base/short-names'
 import { isForbidden } from '../api/client'
 import { useServer, useTargets } from '../api/use-server'
 import { Folded } from '../parts/folded'
@@ -35,7 +37,7 @@ function Policies(): ReactNode {
   const [namespace, search] = [params.get('namespace'), params.get('find') ?? '']
   const policies = usePolicies(range)
   const matches = (text: string): boolean =>
-    text.toLowerCase().includes(search.trim().toLowerCase()) &&
+    [text, withoutKind(text)].some((name) => name.toLowerCase().includes(search.trim().toLowerCase())) &&
     (namespace === null || ` ${text}`.includes(` ${namespace}/`))
   const workloads = useTargets().data?.workloads.filter(matches) ?? []
   return (

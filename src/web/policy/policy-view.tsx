@@ -1,13 +1,15 @@
 /** The Policy builder view: lists the applied policies, or generates that of one workload from recorded flows or declared dependencies. */
+
 import { useQuery } from '@tanstack/react-query'
 import { ArrowLeft } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { Link, Redirect } from 'wouter'
+import { withoutKind } from '#base/short-names'
 import type { PolicyDraft } from '#wire/analysis-record'
 import { api, bodyOf } from '../api/client'
-import { useServer } from '../api/use-server'
+import { useServer, useTargets } from '../api/use-server'
 import { Checkbox, SegmentedControl } from '../parts/controls'
-import { QueryResultView } from '../parts/states'
+import { Loading, QueryResultView } from '../parts/states'
 import { RangeSelect } from '../parts/time-range'
 import { useUrl } from '../shell/use-url'
 import { PolicyEditor } from './policy-editor'
@@ -20,7 +22,15 @@ export function PolicyView(): ReactNode {
   const { params, link } = useUrl()
   const [target, namespace] = [params.get('target'), params.get('review')]
   if (namespace !== null) return <Redirect href={link('/review', { find: namespace })} replace />
-  return target === null ? <PolicyOverview /> : <Builder target={target} />
+  return target === null ? <PolicyOverview /> : <NamedBuilder name={target} />
+}
+
+/** The builder's routes need the kind, and a link can have the short name. */
+function NamedBuilder({ name }: { readonly name: string }): ReactNode {
+  const targets = useTargets()
+  if (name.split('/').length !== 2) return <Builder target={name} />
+  const [only, other] = targets.data?.workloads.filter((id) => withoutKind(id) === name) ?? []
+  return targets.isPending ? <Loading /> : <Builder target={only !== undefined && other === undefined ? only : name} />
 }
 
 function Builder({ target }: { readonly target: string }): ReactNode {

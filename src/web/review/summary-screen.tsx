@@ -27,8 +27,13 @@ type SummaryScreenProps = { readonly screen: Screen; readonly show: (id: string)
 export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
   const { status, verdict, headline, exposure, hasFiles, isExposureOpen, replay, summary, warnings, apply } = screen
   const open = screen.cards.filter(({ isOptional }) => !isOptional)
-  const [{ generation, written }] = useSession()
+  const [{ generation, written, decisions }] = useSession()
   const files = useFiles(hasFiles)
+  const changes = files.data && <Changes changes={files.data.changes} />
+  // When a cluster is first closed, every line is new, and the gain says more than the lines do.
+  const isEdit =
+    decisions.some(({ change }) => change !== undefined) ||
+    files.data?.changes.some((change) => isOfAccessFile(change) && change.before !== null) === true
   const heading = useRef<HTMLHeadingElement>(null)
   useEffect(() => heading.current?.focus(), [])
   return (
@@ -58,7 +63,7 @@ export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
       )}
       {hasFiles && <Actions key={generation} screen={screen} files={files.data} isLoading={files.isPending} />}
       {files.error && <Notice tone="bad">{files.error.message}</Notice>}
-      {files.data && <Changes changes={files.data.changes} />}
+      {isEdit && changes}
       {screen.waitingCount > 0 && (
         <Link className="link wraps" href="/waiting">
           {pluralize(screen.waitingCount, 'connection waits', 'connections wait')} for an owner. Send each team its
@@ -80,6 +85,7 @@ export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
         </Part>
       )}
       <ReplayTable replay={replay} />
+      {!isEdit && changes}
       <Part heading="What to know before you apply">
         <BlockList blocks={summary} />
       </Part>

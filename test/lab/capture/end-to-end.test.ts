@@ -97,9 +97,9 @@ describeLab('a cluster installed from the chart', () => {
       await button(page, 'Sign in').click()
       await edgesOf(page).toEqual([
         // The server saw the two masqueraded connections come from the node.
-        'node:a to shop/Deployment/api: 8080/TCP allowed, 2 connections',
-        'shop/CronJob/report to shop/Deployment/api: 8080/TCP allowed, 7 connections',
-        'shop/Deployment/web to shop/Deployment/api: 8080/TCP allowed, 25 connections',
+        'node:a to shop/api: 8080/TCP allowed, 2 connections',
+        'shop/report to shop/api: 8080/TCP allowed, 7 connections',
+        'shop/web to shop/api: 8080/TCP allowed, 25 connections',
       ])
     } finally {
       await browser.close()
