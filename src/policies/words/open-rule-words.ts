@@ -17,6 +17,11 @@ import { counted, firstLines } from './phrases'
 
 const maxMembers = 12
 
+/** Its only choice keeps the rules, which must not look like the way forward. */
+export const needsNoAnswer: FactLine = note(
+  'give no answer unless you want to keep the rules: this ends once their policies are gone',
+)
+
 export function wordOpenRule(situation: RuleOpen): readonly FactLine[] {
   const { hasChanged, release, members = [] } = situation
   const rows = members.map(({ id, title }) => `${id}  ${title}`)
@@ -24,7 +29,7 @@ export function wordOpenRule(situation: RuleOpen): readonly FactLine[] {
     { label: 'Why', text: wordCause(situation) },
     ...(hasChanged ? [note('its peers have changed since you accepted it')] : []),
     ...firstLines(rows, maxMembers).map((text) => ({ label: 'Includes', text })),
-    ...(release === undefined ? [] : wordRelease(release)),
+    ...(release === undefined ? [] : [needsNoAnswer, ...wordRelease(release)]),
   ]
 }
 
@@ -94,7 +99,7 @@ function wordUnreadChart({ name, namespace, deployer }: PolicyRelease): readonly
       order,
       {
         ...fix(
-          'to find that value, get the chart and its values, and then review the directory chart with --values values.yaml:',
+          'to find that value, get the chart and its values, and then review the directory chart with --values values.yaml, without a decision:',
         ),
         command: shellCommand`helm pull CHART --version VERSION --untar --untardir chart && helm get values ${name} -n ${namespace} -o yaml > values.yaml`,
       },

@@ -26,7 +26,7 @@ import { orderedChoices, wordChoice, wordItem } from './item-words'
 import { usualCaution } from './lay-out-items'
 import type { FactLine } from './layout'
 import { wordOverriddenAnswers, wordUsualOnlyHere } from './like-words'
-import { wordRelease } from './open-rule-words'
+import { needsNoAnswer, wordRelease } from './open-rule-words'
 import { counted, printCount } from './phrases'
 import { isGeneralRisk, type RowWords, wordOtherCalls, wordRow, wordSigns } from './row-words'
 
@@ -168,10 +168,12 @@ function notesOf(question: Question): readonly FactLine[] {
       ...(items.some(({ recorded }) => recorded) ? [usualMeaning, usualCaution] : []),
       ...wordUsualOnlyHere(items),
     ].map(note)
-  if (question.topic === 'open-rules')
-    return items.flatMap(({ facts: [situation] }) =>
-      situation.kind === 'rule-open' && situation.release !== undefined ? wordRelease(situation.release) : [],
+  if (question.topic === 'open-rules') {
+    const releases = items.flatMap(
+      ({ facts: [situation] }) => (situation.kind === 'rule-open' && situation.release) || [],
     )
+    return releases.length === 0 ? [] : [needsNoAnswer, ...releases.flatMap(wordRelease)]
+  }
   if (question.topic === 'each-start')
     return [note('a pod can keep such a connection open, and the record then shows nothing more of it')]
   if (question.topic === 'moving-servers' && items.some(({ choices }) => choices.some(isNetworkChoice)))
