@@ -119,6 +119,37 @@ describeLab('the base of a unit that was not rendered', () => {
   })
 })
 
+describeLab('a unit whose files Portolan cannot locate', () => {
+  useRenderTools()
+
+  test('stops a change to a policy that nothing else deploys', async () => {
+    const copy = caseOf('artifact')
+    for (const side of ['base', 'change']) copy.edit(`${side}/clusters/one/all.yaml`, './apps/door', './door')
+    expect((await copy.review(`./change --base ./base ${record}`)).code).not.toBe(0)
+  })
+})
+
+describeLab('a template of a workload', () => {
+  useRenderTools()
+  const pod = (port: number, tag: string): string =>
+    `kind: Deployment\napiVersion: apps/v1\nmetadata: {name: oven, namespace: mill}\nspec:\n  replicas: COUNT\n  template:\n    spec:\n      containers:\n      - image: oven:${tag}\n        ports: [{containerPort: ${port}}]\n`
+  const templates = {
+    'oven.yaml.j2': (text: string) => text.replace('COUNT', '{{ count }}'),
+    'oven.yaml': (text: string) =>
+      `apiVersion: template.openshift.io/v1\nkind: Template\nmetadata: {name: oven}\nobjects:\n-\n${text.replaceAll(/^(?=.)/gm, '  ')}`,
+  }
+
+  test.each(Object.entries(templates))('in %s stops a new port, and passes a new image tag', async (name, wrap) => {
+    const copy = caseOf('declared')
+    for (const side of ['before', 'after']) copy.write(`${side}/inside.yaml`, copy.read('base/apps/door/all.yaml'))
+    copy.write(`before/${name}`, wrap(pod(80, '1.0')))
+    copy.write(`after/${name}`, wrap(pod(81, '1.0')))
+    expect((await copy.review(`./after --base ./before ${record}`)).code).toBe(3)
+    copy.write(`after/${name}`, wrap(pod(80, '2.0')))
+    expect((await copy.review(`./after --base ./before ${record}`)).code).toBe(0)
+  })
+})
+
 describeLab('a changed local chart of Flux', () => {
   useRenderTools()
   const words = './change --base ./base'

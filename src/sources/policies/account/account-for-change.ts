@@ -19,7 +19,7 @@ import { type GroupedRepository, isUnplaced } from '../group-pieces'
 import { hasNoNamespace } from '../unplaced-policies'
 import { changedPodAnnotations } from './changed-pod-annotations'
 import { differingFiles, relatedPiecesOf } from './differing-files'
-import { differingObjects, type ObjectDifference } from './differing-objects'
+import { differingObjects, type ObjectDifference, type RenderedObject } from './differing-objects'
 import {
   everyNamespaceOf,
   findHeldBack,
@@ -31,6 +31,7 @@ import {
 import { judgeFile } from './judge-files'
 import { judgeInputOfGenerated } from './judge-generated'
 import { judgeOtherKind } from './judge-other-kinds'
+import { judgeTemplate } from './judge-unread'
 import { narrowedRequestFields } from './narrowed-requests'
 import { operatorResourcesOf } from './operator-resources'
 import { findStaleCharts } from './stale-charts'
@@ -104,7 +105,8 @@ function createObjectJudge(
     if (ofGenerated !== undefined) return ofGenerated
     const home = isUnplaced(object) ? undefined : namespaceOf(object)
     if (namespace !== undefined && (home ?? namespace) !== namespace) return { cause: 'other-namespace' }
-    if (templateGaps(object).length > 0) return { cause: 'template' }
+    if (templateGaps(object).length > 0)
+      return judgeTemplate(sides, [textOf(difference.before), textOf(difference.after)])
     if (!isEvaluated(difference)) return judgeOtherKind(difference, { policies, resources })
     if (isNetworkPolicy(object) && isTemplate(object)) return { cause: 'unread-source' }
     if (!isJudged(difference)) return judgeUnjudged(sides, difference, namespace)
@@ -150,6 +152,8 @@ function judgeUnjudged(sides: Sides, { latest }: ObjectDifference, only: string 
   const home = isUnplaced(object) ? undefined : namespaceOf(object)
   return { cause: 'other-deployment', namespaces: home === undefined ? present : [home] }
 }
+
+const textOf = (version: RenderedObject | undefined): string => (version ? JSON.stringify(version.object.value) : '')
 
 const workloadKind = /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Rollout)$/
 

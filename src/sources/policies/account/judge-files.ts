@@ -2,7 +2,6 @@
 
 import { memoize } from '#base/memoize'
 import type { AccountVerdict } from '#policies/change/account'
-import { mayHavePolicy } from '#policies/files/policy-manifest'
 import { isReviewFile } from '#policies/store/decisions'
 import { basename, dirname, join, relative } from '#system/paths'
 import { isWithin } from '../../repository/boundary'
@@ -26,8 +25,7 @@ export function judgeFile(sides: Sides, name: string, templates: ReadonlySet<str
     const [before = '', after = ''] = sides.map(({ root, textOf }) => textOf(join(root, name)))
     return [before, after]
   }
-  if (templates.has(name))
-    return versionsOf().some(mayHavePolicy) ? { cause: 'template' } : judgeTemplate(sides, versionsOf())
+  if (templates.has(name)) return judgeTemplate(sides, versionsOf())
   const [old, next] = isText(name) ? versionsOf() : ['', '']
   const readers = sides.flatMap((side) => readersOf(side, name))
   const ofArgo = sides.flatMap((side) => applicationsAt(side, dirname(name)))

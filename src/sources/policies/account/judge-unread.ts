@@ -3,7 +3,7 @@
 import { sortedJson } from '#base/json'
 import { memoize } from '#base/memoize'
 import type { AccountVerdict } from '#policies/change/account'
-import { isClusterWide } from '#policies/files/policy-manifest'
+import { isClusterWide, mayHavePolicy } from '#policies/files/policy-manifest'
 import { isValidYaml, parseDocuments } from '../../repository/read-kustomizations'
 import type { GroupedRepository } from '../group-pieces'
 import { digestsOf, valuesIn } from '../image-edits'
@@ -30,9 +30,9 @@ export function judgeUnreadFile(sides: Sides, readers: readonly Piece[], version
   return { cause: 'unread-source', details, namespaces: namespacesOfEdit(sides, versions, given) }
 }
 
-/** Returns the verdict for a template with workloads. One with policies has an item as a source that was not read. */
+/** Returns the verdict for a template. One with policies has an item as a source that was not read. */
 export function judgeTemplate(sides: Sides, versions: Versions): AccountVerdict {
-  if (isProvenHarmless(versions)) return { cause: 'template' }
+  if (versions.some(mayHavePolicy) || isProvenHarmless(versions)) return { cause: 'template' }
   return { cause: 'template', namespaces: namespacesOfEdit(sides, versions, [undefined]) }
 }
 
@@ -56,7 +56,7 @@ function meaningOf(written: string): string {
     .replaceAll(/^[ \t]*(?:#(?!.*\{[{%]).*)?\r?\n/gm, '')
     .replaceAll(/^[ \t]*(?:newTag|digest|cpu|memory):.*\n/gm, '')
     .replaceAll(/^([ \t-]*image: *["']?[\w./-]+(?::\d+\/[\w./-]+)?)(?::[\w.-]+)?(?:@\w+:\w+)?/gm, '$1')
-  if (!isValidYaml(text) || text.includes('{{') || parseDocuments(text).length === 0) return text
+  if (!isValidYaml(text) || /\{\{|\{%/.test(text) || parseDocuments(text).length === 0) return text
   const documents = parseDocuments(text).filter(
     ({ apiVersion, kind }) => !isHarmlessKind({ apiVersion: String(apiVersion), kind: String(kind) }),
   )
