@@ -2,6 +2,7 @@
 
 import { isFromManifest, type Pod } from '#objects/model/pod'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { isSilentTestPod } from '#policies/assessment/packet-tests'
 import { groupStandingFor, membersOfSet } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
@@ -16,6 +17,8 @@ export function unseenWorkloads(
   const { inventory, namespace, lastRecorded, since } = assessed
   const unseen = new Map<PodOwner, Silence>()
   for (const owner of inventory.byLabel.get(namespace) ?? []) {
+    // The Job of a running `policy verify` exists before an agent has reported its pods.
+    if (isSilentTestPod(owner)) continue
     const start = owner.isScheduled ? 0 : since
     const isSeen = (lastRecorded.get(owner) ?? -1) >= start || owner.captured.some(({ until }) => until >= start)
     const silence = owner.isPeer && !owner.isRecorded ? 'only-as-peer' : owner.isScheduled ? 'no-run' : 'no-flows'
