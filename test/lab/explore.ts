@@ -13,7 +13,12 @@ if (reason !== undefined) {
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(0))
 
 console.error('Starting Kubernetes, charts/portolan and the shop (about two minutes) ...')
-const { lab, release, runner, env: inHub } = await startShopLab({ enforcement: { enabled: true } })
+const {
+  lab,
+  release,
+  runner,
+  env: inHub,
+} = await startShopLab({ enforcement: { enabled: true } }, process.argv.includes('--delay') ? { podDelayMs: 1000 } : {})
 
 const env = {
   ...inHub,

@@ -15,6 +15,8 @@ type RunnerOptions = ContainerOptions & {
   readonly skippedNamespace: string
   /** Resolves when a container may start, as a network plugin's setup does. */
   readonly prepareNetwork: () => Promise<void>
+  /** Called each time that the container of a pod has started. */
+  readonly onStart?: (pod: LabPod) => void
 }
 
 export type RunningPod = LabPod & {
@@ -76,6 +78,7 @@ export async function runPods(lab: Lab, options: RunnerOptions): Promise<PodRunn
       const running = await startContainer(lab, pod, containers[0], options)
       current = running
       announce(running)
+      options.onStart?.(pod)
       running.child.stdout?.on('data', (text) => {
         log += text
       })

@@ -16,6 +16,8 @@ export type Enforcer = {
   readonly distort: (distortion: Distortion | undefined) => Promise<void>
   /** Makes one node allow the packets that match these nftables expressions, as a plugin that misses a path does. */
   readonly exempt: (node: string, matches: readonly string[]) => Promise<void>
+  /** Adds a pod that the enforcer `awaits` to the rules. Until then, that pod is open, and no selector matches it. */
+  readonly notice: (uid: string) => Promise<void>
   readonly stop: () => void
 }
 
@@ -34,7 +36,11 @@ const paths: Readonly<Record<Kind, string>> = {
  * A node drops what is denied, unless `denials` says otherwise. `stepThrough` resolves to the number of states.
  * It enforces ClusterNetworkPolicy if the API server has that kind by now.
  */
-export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, Denial>> = {}): Promise<Enforcer> {
+export async function startEnforcer(
+  lab: Lab,
+  denials: Readonly<Record<string, Denial>> = {},
+  awaits: (pod: Json) => boolean = () => false,
+): Promise<Enforcer> {
   const { groups } = await lab.api('GET', '/apis')
   const hasClusterKind = groups.some(({ name }: Json) => name === 'policy.networking.k8s.io')
   const kinds = (Object.keys(paths) as Kind[]).filter((kind) => hasClusterKind || kind !== 'clusterPolicies')
@@ -45,6 +51,7 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
     policies: new Map(),
     clusterPolicies: new Map(),
   }
+  const noticed = new Set<string>()
   const installed = new Map<string, string>()
   const exemptions = new Map<string, readonly string[]>()
   let queue = Promise.resolve()
@@ -54,9 +61,10 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
 
   /** Resolves to whether any node's rules have changed. */
   async function install(): Promise<boolean> {
-    const all = Object.fromEntries(
+    const present = Object.fromEntries(
       Object.entries(objects).map(([kind, known]) => [kind, [...known.values()]]),
     ) as EnforcedObjects
+    const all = { ...present, pods: present.pods.filter((pod) => noticed.has(pod.metadata.uid) || !awaits(pod)) }
     const changed = lab.nodes
       .map((node) => ({
         node,
@@ -120,6 +128,11 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
     return queue
   }
 
+  async function notice(uid: string): Promise<void> {
+    noticed.add(uid)
+    if (!stopping.signal.aborted) await distort(distortion)
+  }
+
   function exempt(node: string, matches: readonly string[]): Promise<void> {
     exemptions.set(node, matches)
     return distort(distortion)
@@ -140,5 +153,5 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
     await watchObjects(lab, paths[kind], receive, stopping.signal)
   }
   await settle()
-  return { settle, stepThrough, failOpen, distort, exempt, stop: () => stopping.abort() }
+  return { settle, stepThrough, failOpen, distort, exempt, notice, stop: () => stopping.abort() }
 }

@@ -1,4 +1,5 @@
 /** A lab with a NetworkPolicy enforcer, CoreDNS and a shop of real programs, which a visitor keeps using. It can have the chart. */
+
 import { createWriteStream, mkdirSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -10,6 +11,7 @@ import { eventually } from '../eventually'
 import type { Env, LabProcess } from '../host'
 import { type KubeletApi, startKubeletApi } from '../kubelet-api'
 import { type Lab, startLab } from '../lab'
+import type { LabPod } from '../pods'
 import { type PodRunner, runPods } from '../run-pods'
 import { connects } from '../traffic'
 
@@ -33,9 +35,17 @@ export const shopFile = (name: string): string => fileURLToPath(new URL(name, im
 /** The hub has these addresses, so the lab's internet does not leave it. */
 const internet = { visitor: '203.0.113.7', payments: '198.51.100.20' }
 
+export type ShopOptions = {
+  /**
+   * Containers start at once, and each node learns of a pod this long afterwards, as under kube-router.
+   * Until then the pod is open, and closed servers refuse it. Without a delay, a container waits for its rules.
+   */
+  readonly podDelayMs?: number
+}
+
 /** The chart is installed first, so that it records the start of the shop. */
-export async function startShopLab(values: object = {}): Promise<ShopLab> {
-  const { prepared: release, ...shop } = await startShop((lab) => installChart(lab, values))
+export async function startShopLab(values: object = {}, options: ShopOptions = {}): Promise<ShopLab> {
+  const { prepared: release, ...shop } = await startShop((lab) => installChart(lab, values), options)
   const broker = {
     PORTOLAN_BROKER: `http://${release.broker.pod.ip}:8090`,
     PORTOLAN_TOKEN: await release.token('read'),
@@ -47,9 +57,10 @@ export function startBareShop(): Promise<BareShop> {
   return startShop(async () => undefined)
 }
 
-/** node-a drops what is denied, and node-b rejects it, because network plugins do either. */
+/** node-a drops what is denied, and node-b rejects it, because network plugins do either. With a delay, both reject. */
 async function startShop<Prepared>(
   prepare: (lab: Lab) => Promise<Prepared>,
+  { podDelayMs }: ShopOptions = {},
 ): Promise<BareShop & { readonly prepared: Prepared }> {
   const programs = await installServers()
   const lab = await startLab({ nodes: [{ name: 'node-a' }, { name: 'node-b', proxy: 'nftables', wiring: 'ptp' }] })
@@ -80,10 +91,18 @@ async function startShop<Prepared>(
   }
 
   try {
-    enforcer = await startEnforcer(lab, { 'node-b': 'reject' })
+    const isDelayed = podDelayMs !== undefined
+    const denials = { 'node-a': isDelayed ? 'reject' : 'drop', 'node-b': 'reject' } as const
+    const started = await startEnforcer(lab, denials, ({ metadata }) => isDelayed && metadata.namespace !== 'portolan')
+    enforcer = started
+    const noticeLater = ({ object }: LabPod): void =>
+      void setTimeout(() => started.notice(object.metadata.uid).catch(console.error), podDelayMs).unref()
+    const network = isDelayed
+      ? { prepareNetwork: async () => {}, onStart: noticeLater }
+      : { prepareNetwork: started.settle }
     const prepared = await prepare(lab)
     const image = { prefixes: [programs, shopFile('.'), dirname(dirname(process.execPath))], nameserver: '10.96.0.10' }
-    runner = await runPods(lab, { image, skippedNamespace: 'portolan', prepareNetwork: enforcer.settle })
+    runner = await runPods(lab, { image, skippedNamespace: 'portolan', ...network })
     kubelets = await startKubeletApi(lab, runner)
     lab.hub.configure(Object.values(internet).map((address) => `addr add ${address}/32 dev lo`))
     lab.hub.spawn([shopFile('bin/shop-service'), 'payments', '80'])
