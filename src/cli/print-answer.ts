@@ -88,6 +88,7 @@ function factLines(answer: Answer, style: ProblemStyle): readonly string[] {
 const headings = {
   candidate: 'Candidates, which can produce this error, although nothing links them to it:',
   behind: 'Candidates behind the target. No log or probe shows that these calls fail:',
+  onPath: 'Candidates. No log or probe shows that they are the cause:',
   unrelated: 'Other findings, which do not explain this error:',
 }
 
@@ -96,13 +97,13 @@ function apartLines(
   role: 'candidate' | 'unrelated',
   style: ProblemStyle,
 ): readonly string[] {
-  const texts = causes
-    .filter((cause) => cause.role === role && (cause.status !== 'ok' || style.isWide))
-    .map(
-      ({ finding }) => `${sentenceOf(finding)}${role === 'candidate' && finding.hint ? `. Fix: ${finding.hint}` : ''}`,
-    )
+  const shown = causes.filter((cause) => cause.role === role && (cause.status !== 'ok' || style.isWide))
+  const isOnPath = shown.some(({ finding }) => finding.code === 'platform.new-pod-refused')
+  const texts = shown.map(
+    ({ finding }) => `${sentenceOf(finding)}${role === 'candidate' && finding.hint ? `. Fix: ${finding.hint}` : ''}`,
+  )
   const lines = truncate(texts, 3, style).flatMap((text) => printLabeledField(style, '  - ', [text]))
-  return lines.length === 0 ? [] : [symptom ? headings[role] : headings.behind, ...lines]
+  return lines.length === 0 ? [] : [headings[symptom ? role : isOnPath ? 'onPath' : 'behind'], ...lines]
 }
 
 function causeLines(

@@ -346,10 +346,8 @@ spec: {endpointSelector: {}, ingress: [{toPorts: [{ports: [{port: '80', protocol
   expect(JSON.stringify(await platform(name, edit).review())).toMatch(expected)
 })
 
-test('kube-router: a rule that it also applies to the other direction is no unused rule, and a new job is rejected', async () => {
-  const { allow, items, review, flows } = platform('node-cache', (objects) =>
-    objects.replaceAll('calico-node', 'kube-router'),
-  )
+test('kube-router: a rule that it also applies to the other direction is no unused rule', async () => {
+  const { allow, items, flows } = platform('node-cache', (objects) => objects.replaceAll('calico-node', 'kube-router'))
   const flow = JSON.parse(readFileSync(flows, 'utf8').split('\n')[0])
   const pod = { ...flow.pod, name: 'dump-1', workload: { kind: 'CronJob', name: 'dump' }, labels: { app: 'dump' } }
   writeFileSync(
@@ -358,5 +356,4 @@ test('kube-router: a rule that it also applies to the other direction is no unus
   )
   await allow()
   expect(await items('unused')).toEqual([])
-  expect(JSON.stringify(await review())).toContain('the first connections of shop/dump fail')
 })

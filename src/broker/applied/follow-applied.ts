@@ -92,7 +92,7 @@ export function followApplied(broker: Broker, objects: ObjectFeed, limits: Analy
       suspects.flows,
       now,
       await updateRuns(round, suspects),
-      { ...watched, podFlows: suspects.podFlows, isOutdated, knownAccess },
+      { ...watched, podFlows: suspects.podFlows, failing: suspects.history, isOutdated, knownAccess },
     )
     await store.policyWatch.putBreaches(newBreaches)
     return {

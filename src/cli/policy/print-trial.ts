@@ -3,6 +3,7 @@
 import { shellCommand } from '#base/shell-command'
 import type { TerminalStyle } from '#base/terminal'
 import { joinWithLimit, pluralize } from '#base/text'
+import { newClientRemedy } from '#diagnosis/context/platform/new-pods'
 import { printSelector } from '#network/policy/selector-text'
 import type { Gap } from '#objects/model/gap'
 import type { TrialPlan, WorkloadAccess } from '#policies/trial/plan-trials'
@@ -52,11 +53,20 @@ export function printTrialNotes(plan: TrialPlan, options: NoteOptions): string {
     printField(style, 'Risk', describeRisks(plan)),
     printField(style, 'Overrides', overridden.length === 0 ? [] : [printList(overridden, options)]),
     printField(style, 'Closed', [...denying, ...limits]),
+    printField(style, 'Jobs', describeJobDelay([plan])),
     printLeftovers(plan, options),
     printField(style, 'Commit', describeCommit(plan, namespaces.size)),
     printField(style, 'End', ['The trial does not end by itself. Delete its file if you commit it, or run:']),
     printCommand(plan.endCommand, options),
   ].join('')
+}
+
+/** The trial of a workload selects its pods by their labels, so the server must still learn of each new one. */
+function describeJobDelay(plans: readonly TrialPlan[]): readonly string[] {
+  const plan = plans.find(({ jobDelay }) => jobDelay !== undefined)
+  if (plan === undefined) return []
+  const limit = plan.access ? 'This trial does not help with that' : 'A trial cannot show that'
+  return [`A job that calls at once can fail, because ${plan.jobDelay}.`, `${limit}, so ${newClientRemedy}.`]
 }
 
 function describeKeptDenials(plans: readonly TrialPlan[]): readonly string[] {
@@ -100,6 +110,7 @@ export function printRolloutNotes(plans: readonly TrialPlan[], options: NoteOpti
       ...(denying.length === 0 ? [] : [`The trials cannot override ${printList(denying, options)}.`]),
       ...describeKeptDenials(plans),
     ]),
+    printField(style, 'Jobs', describeJobDelay(plans)),
     printField(style, 'End', ['The trials do not end by themselves. To end them all, run:']),
     printCommand(endRolloutCommand, options),
   ].join('')

@@ -14,6 +14,7 @@ import { withMisdirectedCalls } from './misdirected-calls'
 import type { Question } from './question'
 import { loopCauses } from './redirects'
 import { newCause } from './route-verdict'
+import { earlyCallOfFailedJob } from './symptom/early-call'
 import { type EntryVerdict, entryVerdictOf } from './url-stages'
 import { byGravity, type Placed, statusRank, type Verdict, type VerdictCause, verdictOf, worstOf } from './verdict'
 
@@ -49,6 +50,7 @@ export function examine(assessment: Assessment, question: Question): Examined {
     ...(isRouted ? [...asked, ...knownCallers] : []).flatMap((verdict) =>
       verdict.causes.map((cause) => ({ cause, verdict })),
     ),
+    ...(question.symptom ? [] : asked.flatMap((verdict) => earlyCallOfFailedJob(assessment.context, verdict))),
   ].sort((a, b) => byGravity(a.cause, b.cause))
   return { asked, callers, knownCallers, entry, onPath, downstream: downstreamOf(assessment, question) }
 }

@@ -1,10 +1,11 @@
 /** The table of components that enforce policies: their settings, and where they depart from the Kubernetes API. */
 
+import type { PortRange } from '#base/port-range'
 import type { NetworkComponent } from './platforms'
 import { policyKindsIn } from './policy-kinds'
 import { eksClusterPolicyKind } from './tier-policy'
 
-/** Each value is the evidence for the deviation. */
+/** Each string is the evidence for the deviation. */
 export type PolicyDeviations = {
   /** Policies apply before the node's SNAT. A pod that reaches itself through a Service is therefore filtered too. */
   readonly filtersBeforeSnat?: string
@@ -12,6 +13,8 @@ export type PolicyDeviations = {
   readonly seesClusterIps?: string
   /** A pod's egress policies also apply to its own node. */
   readonly filtersOwnNode?: string
+  /** The egress policies of a pod do not apply to these ports of its own node. A flag of the agent can name another range. */
+  readonly opensNodePorts?: { readonly flag: string; readonly range: PortRange; readonly evidence: string }
   /** If a policy has both types and selects both pods, a rule of either direction allows both directions. */
   readonly sharesChain?: string
   /** The `except` of one rule also closes that range for the pod's wider rules. */
@@ -69,12 +72,18 @@ export type PolicyAgentRow = {
   readonly rejects?: true
   readonly newPod?: NewPodTraffic
   readonly deviations?: PolicyDeviations
-  /** Deviations that apply if `agent` has the flag with this value. */
+  /** The agent refuses allowed calls for a moment if a rule changes its position in its policy. The value is the evidence. */
+  readonly namesSetsByPosition?: string
+  /** The mode that closes a new pod. It is on if `agent` has the flag with this value. */
   readonly mode?: {
     readonly agent: NetworkComponent
     readonly flag: string
     readonly value: string
-    readonly deviations: PolicyDeviations
+    readonly newPod: NewPodTraffic
+    /** How the user turns it on, and what else it does. */
+    readonly setting: string
+    readonly cost: string
+    readonly deviations?: PolicyDeviations
   }
   readonly rules?: AgentRules
 }
@@ -163,10 +172,26 @@ export const policyAgents: readonly PolicyAgentRow[] = [
     agent: 'kube-router',
     flag: { name: 'run-firewall', byDefault: 'true' },
     rejects: true,
-    newPod: 'rejected',
+    newPod: 'allowed',
+    // The troubleshooting guide and network_policy_controller.go in 2.10.0, which added the flag
+    mode: {
+      agent: 'kube-router',
+      flag: 'netpol-default-deny',
+      value: 'true',
+      newPod: 'rejected',
+      setting: '--netpol-default-deny of kube-router 2.10',
+      cost: 'the allowed first calls of a new pod then fail too',
+    },
+    namesSetsByPosition:
+      'policyIndexedDestinationPodIPSetName in policy.go of kube-router 2.10.0, and recorded with it',
     deviations: {
       filtersBeforeSnat: 'the recorded rules of kube-router 2.10.0, which filter in FORWARD',
       filtersOwnNode: 'recorded with kube-router 2.10.0',
+      opensNodePorts: {
+        flag: 'service-node-port-range',
+        range: { from: 30_000, to: 32_767 },
+        evidence: 'the chain KUBE-ROUTER-INPUT, recorded with kube-router 2.10.0',
+      },
       sharesChain: 'recorded with kube-router 2.10.0',
     },
     rules: {
@@ -193,6 +218,9 @@ export const policyAgents: readonly PolicyAgentRow[] = [
       agent: 'aws-node',
       flag: 'enforcing-mode',
       value: 'strict',
+      newPod: 'dropped',
+      setting: 'NETWORK_POLICY_ENFORCING_MODE=strict of aws-node',
+      cost: 'it also closes every pod that no policy selects',
       deviations: { closesUnselected: 'NETWORK_POLICY_ENFORCING_MODE in the README of amazon-vpc-cni-k8s 1.23' },
     },
   },

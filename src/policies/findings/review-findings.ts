@@ -157,9 +157,15 @@ export const reviewFindings = {
       'Cilium is in audit mode or enforces nothing, and the applied policies allow every known connection of the namespace.',
     fix: 'Turn on enforcement once every namespace has this note.',
   },
+  'review.early-call': {
+    severity: 'warning',
+    meaning:
+      'A job makes its only call to a closed server in its first second, when the plugin may still refuse its pod.',
+    fix: 'Retry the call, or wait a few seconds before the first one.',
+  },
   'review.plugin-behavior': {
     severity: 'warning',
-    meaning: 'The plugin has request rules, ignores a list of lookups, or rejects new pods.',
+    meaning: 'The plugin has request rules, or ignores a list of lookups.',
     fix: 'Test those connections after the apply.',
   },
   'review.default-deny-assumed': {

@@ -41,6 +41,7 @@ import { openItems, type RuleOpen } from './codes/rule-open'
 import { joinUnusedEnds, type RuleUnused, unusedItems } from './codes/rule-unused'
 import { type RuleWide, wideItems } from './codes/rule-wide'
 import { joinMovedServers, type ServerMoved } from './codes/server-moved'
+import { refusedStartItems, type StartRefused } from './codes/start-refused'
 import { largeTransferItems, type TransferLarge } from './codes/transfer-large'
 import { deniedItemsWithTrials, type TrialConnections } from './codes/trial-connections'
 import { forgottenTrialItems, type TrialForgotten } from './codes/trial-forgotten'
@@ -86,6 +87,7 @@ export type Situation =
   | NamespaceOpen
   | OutsideServer
   | ServerMoved
+  | StartRefused
   | MembersDenied
   | GroupOffered
   | PatternSituation
@@ -135,6 +137,7 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
     ...rejectedPolicyItems(views),
     ...forgottenTrialItems(views),
     ...contradictionItems(judged),
+    ...refusedStartItems(judged),
     ...foreignRecordItems(
       assessment,
       (judged.length > 0 ? judged : views).map(({ namespace }) => namespace),

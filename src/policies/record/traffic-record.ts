@@ -13,6 +13,7 @@ import { type ObservedFlow, timesOfPods } from '#flows/observed-flow'
 import { type ProxyDenial, proxyDenialOf } from '#flows/proxy-denial'
 import { createFlowCollector, type FlowCollector, type FlowSkipReason, gatherFlow, noteFirstFlow } from './gather-flows'
 import { type DeniedTraffic, keepDeniedTraffic } from './keep-denied-traffic'
+import { type FailedAttempts, keepFailedAttempts } from './keep-failed-attempts'
 import { addTraffic, type Traffic, trafficOf } from './traffic'
 
 /** `flow` is the first of the flows between these ends. */
@@ -25,6 +26,8 @@ export type TrafficRecord = {
   /** What Cilium's proxy denied, by name or request. The collectors share the endpoints of `collector`. */
   readonly proxied: Map<string, { readonly denial: ProxyDenial; readonly collector: FlowCollector }>
   readonly denied: DeniedTraffic
+  /** It is empty if the cluster has no policy. */
+  readonly failedAttempts: FailedAttempts
   readonly setAside: Map<string, SetAside>
 }
 
@@ -32,12 +35,21 @@ export type TrafficRecord = {
 export function createTrafficRecord(directory: Directory, applied?: Context, keepsAllowed = false): TrafficRecord {
   const collector = createFlowCollector(directory)
   const denied: DeniedTraffic = new Map()
-  const onFlow = applied && keepDeniedTraffic(applied, collector.ends, denied, keepsAllowed)
+  const failedAttempts: FailedAttempts = new Map()
+  const keepDenied = applied && keepDeniedTraffic(applied, collector.ends, denied, keepsAllowed)
+  const keepFailed = keepFailedAttempts(failedAttempts)
+  const onFlow: FlowCollector['onFlow'] =
+    keepDenied &&
+    ((observed, flow, ends) => {
+      keepDenied(observed, flow, ends)
+      keepFailed(observed, flow, ends)
+    })
   return {
     collector: { ...collector, onFlow },
     ownNode: { ...collector, connections: [] },
     proxied: new Map(),
     denied,
+    failedAttempts,
     setAside: new Map(),
   }
 }

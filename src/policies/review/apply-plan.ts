@@ -12,6 +12,14 @@ export type DeployerDraft = {
   readonly obstacle?: { readonly setting: string; readonly owner: string }
 }
 
+/** The applied policies in which a rule changes its position, under a plugin that refuses calls meanwhile. */
+export type ShiftedRules = {
+  readonly plugin: string
+  readonly policies: readonly string[]
+  /** Set if the input has no applied policy, and the earlier files stand for them. */
+  readonly isAssumed: boolean
+}
+
 /** `unapplied` is null without the cluster's objects. `by` deploys the files from Git, and `apply` is for the rest. */
 export type Deployment = {
   readonly unapplied: readonly string[] | null
@@ -32,6 +40,7 @@ export type Deployment = {
   readonly trial?: { readonly namespace: string; readonly opens: readonly string[] }
   /** Set if the policies for every pod must be applied before the others. */
   readonly isBaselineFirst?: true
+  readonly shiftedRules?: ShiftedRules
 }
 
 /** The steps for the deny policies of the guarantees. */

@@ -3,7 +3,6 @@
 import { type Finding, printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
 import { platformOf } from '#diagnosis/context/platform/detect-platform'
-import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { autopathNameOf } from '#diagnosis/dependencies/autopath'
 import { requestRulePolicies } from '#network/cilium/policy/request-rules'
 import { dnsSpecsOf } from '#network/dns/own-nameservers'
@@ -24,9 +23,6 @@ export function pluginNotes(
   const proxied = requestRulePolicies(assessed.policies)
     .map(printRef)
     .filter((name) => subjects.has(name))
-  const jobs = needs.flatMap(({ source: { owner, title }, target }) =>
-    (owner?.kind === 'Job' || owner?.kind === 'CronJob') && target.owner?.namespace === namespace ? title : [],
-  )
   const { lookupsOf } = policyIndex.semantics
   const cancelled = (inventory.byLabel.get(namespace) ?? []).flatMap((owner) => {
     const { of } = endpointOf(owner)
@@ -60,9 +56,6 @@ export function pluginNotes(
       `CoreDNS has autopath, so Cilium stores an address under the first name of the search list, and a rule for the name itself never matches. Call the name with a trailing dot, or set ndots: 1, before you apply a rule for ${list(hidden)}`,
     needsAcns(assessed) &&
       'AKS rejects rules for names unless the add-on ACNS has its security features enabled, and the objects do not show that; the dry run tells',
-    jobs.length > 0 &&
-      policySupportOf(context).newPod === 'rejected' &&
-      `this plugin rejects a new pod until it has programmed it, so the first connections of ${list(jobs)} fail unless they are retried`,
   ].flatMap((message) => (message ? reviewFinding('review.plugin-behavior', { message }) : []))
 }
 

@@ -34,6 +34,7 @@ import { failsAlthoughAllowed } from '#policies/standing/contradiction'
 import { auditModeNotes } from './audit-mode-notes'
 import { chartTemplateNote } from './chart-template-note'
 import type { Outcome, ReviewOptions } from './close-namespaces'
+import { earlyCallNotes } from './early-call-notes'
 import { idleConnectionNote } from './idle-connection-note'
 import { copyNotes } from './keep-copies-current'
 import { missingNamesNote } from './missing-names-note'
@@ -110,6 +111,7 @@ export function reviewNotes(
     ...(failOn?.includes('unused') ? unjudgedRules(assessed) : []),
     ...(outcome.isUnrecorded ? [] : unrecordedEventNotes(assessed)),
     ...pluginNotes(assessed),
+    ...earlyCallNotes(assessed),
     ...missingNamesNote(assessed),
     ...idleConnectionNote(assessed),
     ...auditModeNotes(assessed),

@@ -1,5 +1,6 @@
 /** A review as one serializable value: its status, the report of each namespace, and what the files gain and cost. */
 
+import { type OpenStart, openStartOf } from '#diagnosis/context/platform/new-pods'
 import { takenBaselines } from '#policies/assessment/baselines'
 import { effectiveToday } from '#policies/assessment/enforced-policies'
 import { viewOf } from '#policies/assessment/namespace-view'
@@ -62,6 +63,8 @@ export type Summary = {
   /** Each denial of the user, with what the files do to its connection. */
   readonly denials: readonly CheckedDenial[]
   readonly wide: readonly WideAccess[]
+  /** Set if the network plugin leaves a new pod open for a moment, whatever the policies say. */
+  readonly openStart?: OpenStart
   readonly baselines: readonly string[]
   readonly patterns: PatternSummary
   /** The cluster-wide policies that enforce guarantees. */
@@ -88,6 +91,9 @@ export function summarizeReview(review: ClusterReview): Review {
   const stillOpen = [...clusterNeeds.all.values()]
     .filter((need) => failsOnReconnect(assessment, need) && standingOf(need) === 'allowed')
     .map(needTitle)
+  const openStart = closing.some(({ directions }) => directions.length > 0)
+    ? openStartOf(assessment.context)
+    : undefined
   return {
     status: statusOfCluster(reports, isCluster),
     isCluster,
@@ -122,6 +128,7 @@ export function summarizeReview(review: ClusterReview): Review {
         ...describeWideAccess(view, ({ policy }) => selectsPods(view, policy)),
         ...describeTunnelAccess(view),
       ]),
+      ...(openStart && { openStart }),
       baselines: takenBaselines(assessment).map(titleOfBaseline),
       patterns: summarizePatterns(outcome, isCluster ? undefined : reports[0]?.namespace),
       denyPolicies: summarizeDenyPolicies(outcome),

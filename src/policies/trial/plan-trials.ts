@@ -1,8 +1,10 @@
 /** Plans the policies that put workloads or namespaces on trial. */
+
 import { type Family, familyOf, parseIp } from '#base/ip'
 import { isAddressInCidrs, type Prefix } from '#base/prefix'
 import type { Context } from '#diagnosis/context/context'
 import { agentsOf } from '#diagnosis/context/platform/agents'
+import { delayOfNewClients } from '#diagnosis/context/platform/new-pods'
 import { pluginViewOf, policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { badRequest } from '#diagnosis/context/query-error'
@@ -81,6 +83,8 @@ export type TrialPlan = TrialDraft & {
   readonly needsOwnCommit: boolean
   /** Policies of an earlier trial of the subject, which applying this one does not replace. */
   readonly leftovers: readonly Meta[]
+  /** Set if the subject is a job or has one, and a closed server can refuse its new pods. It is a clause that says so. */
+  readonly jobDelay: string | undefined
 }
 
 export function planTrials(given: Context, request: TrialRequest): readonly TrialPlan[] {
@@ -102,10 +106,18 @@ export function planTrials(given: Context, request: TrialRequest): readonly Tria
     return {
       ...draft,
       leftovers,
+      jobDelay: hasJob(context.cluster, draft.subject) ? delayOfNewClients(context)?.text : undefined,
       needsOwnCommit: policySupportOf(context).hasCiliumPolicies,
       endCommand: printEndCommand(id, [...printed, ...leftovers]),
     }
   })
+}
+
+function hasJob({ workloads }: Cluster, { namespace, workload }: TrialSubject): boolean {
+  const kinds = workload
+    ? [workload.kind]
+    : [...workloads.values()].flatMap(({ meta }) => (meta.namespace === namespace ? meta.kind : []))
+  return kinds.some((kind) => kind === 'Job' || kind === 'CronJob')
 }
 
 /**

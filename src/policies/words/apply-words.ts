@@ -13,7 +13,14 @@ export function layOutApplyPlan(given: ApplyPlan, afterRecording = false): reado
   const state = field('Cluster', [...wordDifferences(plan), ...wordDeployers(plan)])
   const drafts = due.flatMap(layOutDeployer)
   const steps = endTrial === undefined ? layOutCommands(plan) : layOutGitSteps(plan, endTrial)
-  return [...state, ...layOutDenyApply(plan.denyPolicies), ...drafts, ...steps, ...field('Delete', wordDeletions(plan))]
+  return [
+    ...state,
+    ...layOutDenyApply(plan.denyPolicies),
+    ...drafts,
+    ...steps,
+    ...field('', wordShiftedRules(plan)),
+    ...field('Delete', wordDeletions(plan)),
+  ]
 }
 
 /** A trial stays if the policies cannot be deployed in a safe order without one. */
@@ -22,6 +29,16 @@ function withoutTrial(given: ApplyPlan): ApplyPlan {
   const { endTrial: _, ...plan } = given
   const hasShortTrial = plan.enforce.length > 0 && plan.due.some(({ trial }) => trial)
   return { ...plan, watch: [], opens: hasShortTrial ? plan.opens : [] }
+}
+
+function wordShiftedRules({ due }: ApplyPlan): readonly string[] {
+  const [first, ...others] = due.flatMap(({ shiftedRules }) => shiftedRules ?? [])
+  if (first === undefined) return []
+  const policies = [first, ...others].flatMap((one) => one.policies)
+  return [
+    `${first.isAssumed ? 'If the earlier files are applied, this' : 'This'} moves rules within ${joinWithLimit(policies, 3)}, so ${first.plugin} can refuse their allowed calls for a moment.`,
+    'Apply it at a quiet time, unless the clients retry. Open connections are not affected.',
+  ]
 }
 
 /** This comes last, because a connection can need such a policy until the cluster has the files. */

@@ -2,7 +2,9 @@
 
 import { printRef } from '#base/finding'
 import { joinWithLimit, printBytes } from '#base/text'
+import { newClientRemedy } from '#diagnosis/context/platform/new-pods'
 import type { DescribedBreach, RecordContradicts } from '#policies/items/codes/record-contradicts'
+import type { StartRefused } from '#policies/items/codes/start-refused'
 import type { FactLine } from './layout'
 import { counted, firstLines, minuteOf } from './phrases'
 
@@ -34,6 +36,24 @@ export function wordContradiction({ from, until, breaches }: RecordContradicts):
       ...(isAdmitted ? [] : [causes]),
     ],
     accepting: 'Accept it for this period. No rule changes, and a later breach is a new item.',
+  }
+}
+
+export function wordRefusedStart({ pods, from, until }: StartRefused): {
+  readonly facts: readonly FactLine[]
+  readonly accepting: string
+} {
+  return {
+    facts: [
+      {
+        label: 'Why',
+        text: 'the policies allow it, but it fails at the start of each new pod, which does not try again',
+      },
+      { label: 'Seen', text: `${counted(pods.length, 'pod')} in a row, from ${minuteOf(from)} to ${minuteOf(until)}` },
+      { label: 'Note', text: 'the likely cause is the network plugin, which admits a new pod only after a delay' },
+      { label: 'Fix', text: `${newClientRemedy}. No rule repairs it` },
+    ],
+    accepting: 'Go on. No rule changes, and the call keeps failing at the start of each pod.',
   }
 }
 

@@ -9,7 +9,7 @@ import type { WorkloadUnseen } from '#policies/items/codes/workload-unseen'
 import { maxTrialDays } from '#policies/trial/trial-marks'
 import { wordExceedingRule, wordReplacedClient, wordReplacedWorkload } from './access-words'
 import { wordNotUnderstood } from './account-words'
-import { wordContradiction } from './breach-words'
+import { wordContradiction, wordRefusedStart } from './breach-words'
 import { wordRemovedDenyPolicies } from './deny-words'
 import { wordUnreadSource } from './download-words'
 import { note } from './fact-words'
@@ -18,6 +18,7 @@ import { wordForeignRecord, wordLack } from './lack-words'
 import type { FactLine } from './layout'
 import { wordAccessElsewhere } from './like-words'
 import { wordChangedEntrance, wordClosedPort, wordLimitedWorkload, wordLostDns, wordMovedPort } from './loss-words'
+import { wordRemovedNamespace } from './namespace-words'
 import { wordOpenRule } from './open-rule-words'
 import {
   wordDeniedPattern,
@@ -236,6 +237,7 @@ const wordings: Wordings = {
     ],
   }),
   'record-contradicts': wordContradiction,
+  'start-refused': wordRefusedStart,
   'baseline-offered': ({ workloads, namespaces, examples }) => ({
     facts: [
       why(
@@ -246,13 +248,7 @@ const wordings: Wordings = {
   'dns-proxy-offered': () => ({
     facts: [why('Hubble knows the name of a server only if its lookup passed the proxy')],
   }),
-  'namespace-removed': ({ owner, kept }) => ({
-    facts: [
-      why(`${owner} prunes it, which also deletes ${joinWithLimit(kept, 5)}`),
-      fix('keep the Namespace, or remove its workloads too'),
-    ],
-    accepting: 'Go on. Those workloads are deleted with the Namespace.',
-  }),
+  'namespace-removed': wordRemovedNamespace,
   'service-port-lost': ({ isRemoved, failing, unproven }) => ({
     facts: [
       ...(failing.length === 0 ? [] : [why(`${joinWithLimit(failing, 5)} would fail, whatever the policies allow`)]),

@@ -129,11 +129,14 @@ export const maxListedItems = 20
 function countItems(review: Review, items: readonly AnyItem[], unit: CountedUnit): readonly string[] {
   const inSection = (section: AnyItem['section']): readonly AnyItem[] =>
     items.filter((item) => item.section === section)
-  const blocked = inSection('blocked').reduce(
-    (sum, { connections, facts: [situation] }) =>
-      sum + connections.length - (situation.kind === 'server-moved' ? situation.idleClients.length : 0),
-    0,
-  )
+  const refused = items.filter(({ code }) => code === 'start-refused')
+  const blocked = inSection('blocked')
+    .filter((item) => !refused.includes(item))
+    .reduce(
+      (sum, { connections, facts: [situation] }) =>
+        sum + connections.length - (situation.kind === 'server-moved' ? situation.idleClients.length : 0),
+      0,
+    )
   const violated = items.filter(({ code }) => code === 'guarantee-violated').length
   const isQuestion = (item: AnyItem): boolean =>
     item.section === 'baseline' ||
@@ -151,6 +154,9 @@ function countItems(review: Review, items: readonly AnyItem[], unit: CountedUnit
     ...(items.some(({ code }) => code === 'record-foreign') ? ['The record is from another cluster.'] : []),
     ...(breached.size > 0 ? [`${counted(breached.size, 'denied connection')} got through.`] : []),
     ...(blocked > 0 ? [`${counted(blocked, 'connection is', 'connections are')} blocked.`] : []),
+    ...(refused.length > 0
+      ? [`${counted(refused.length, 'allowed connection fails', 'allowed connections fail')} when a pod starts.`]
+      : []),
     ...(reconnecting > 0 ? [`${wordReconnecting(reconnecting)}.`] : []),
     ...(violated > 0 ? [`${counted(violated, 'guarantee is', 'guarantees are')} violated.`] : []),
   ]

@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { compareText, joinWithLimit } from '#base/text'
+import { describeOpenStart } from '#diagnosis/context/platform/new-pods'
 import type { Period } from '#flows/directory'
 import { printCoveredPeriod } from '#policies/coverage/covered-time'
 import { dayMicros } from '#policies/record/traffic'
@@ -54,6 +55,7 @@ export function layOutSummaryFields(
     ...field('Waiting', wordWaits(review, maxLines, namesFlags)),
     ...field('Still wide', [
       ...firstLines(wide, maxLines + 2),
+      ...(summary.openStart === undefined ? [] : describeOpenStart(summary.openStart)),
       ...(open.length === 0
         ? []
         : [`${joinWithLimit(open, maxNames)} ${open.length === 1 ? 'stays' : 'stay'} open${wayToClose}`]),

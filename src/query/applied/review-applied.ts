@@ -12,6 +12,7 @@ import { indexDirectory } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { WithFailedPods } from '#flows/failed-pods'
 import { type FailureRuns, noFailureRuns } from '#flows/failure-runs'
+import type { StoredFlow } from '#flows/flow'
 import { type Instant, microsPerSecond, printInstant } from '#flows/instant'
 import { leftoverOf } from '#flows/leftover'
 import type { ObservedFlow } from '#flows/observed-flow'
@@ -51,6 +52,7 @@ import { findForbiddenAccess } from './find-forbidden-access'
 import { findInterrupted } from './find-interrupted'
 import { planEvents } from './plan-events'
 import { planRequestEvents } from './plan-request-events'
+import { flowsOfFailingStarts, planStartEvents } from './plan-start-events'
 import { planViolationEvents } from './plan-violation-events'
 
 export type AppliedState = Omit<AppliedReview, 'time'> & {
@@ -65,6 +67,8 @@ export type PolicyWatch = Pick<PolicyPast, 'trialEnds' | 'steadySince'> & {
   readonly copiedSince?: ReadonlyMap<string, Instant>
   /** The single flows of the denied or forbidden connections that have succeeded. */
   readonly podFlows: readonly ObservedFlow[]
+  /** The record of every connection that has failed recently, whatever the policies say. */
+  readonly failing?: readonly WithFailedPods<StoredFlow>[]
   readonly breaches: readonly Breach[]
   /** Set if the objects may be older than the flows, so that no breach is certain. */
   readonly isOutdated?: boolean
@@ -110,6 +114,7 @@ export function reviewApplied(
   evaluators.delete(context)
   const { notEnforced, newBreaches } = reviewPassages(context, watch, now)
   const breaches = unacceptedBreaches(cluster, [...watch.breaches, ...newBreaches])
+  const atStart = flowsOfFailingStarts(watch.failing ?? [])
   const forbiddenAccess = watch.knownAccess ?? findForbiddenAccess(assessment, cluster)
   return {
     namespaces: describeNamespaces(assessment),
@@ -127,6 +132,7 @@ export function reviewApplied(
       ...planViolationEvents(cluster, { breaches, forbiddenAccess }, now),
       ...planEvents(cluster, { blocked, interrupted, trials }, now),
       ...planRequestEvents(cluster, recorded, now),
+      ...(atStart.length === 0 ? [] : planStartEvents(assess(context, atStart, now))),
     ],
   }
 }

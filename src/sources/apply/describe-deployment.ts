@@ -18,6 +18,7 @@ import { gitOpsTargetsOf } from '../repository/targets'
 import { applyCommands, type CommandSetting, type ManualApply } from './apply-commands'
 import { defaultDeniesAmong, hasDefaultDenyLabel } from './default-denies'
 import { printSourcesOf } from './print-sources'
+import { findShiftedRules } from './shifted-rules'
 import { type ApplyFlags, clusterOptions } from './trial-commands'
 
 type Reviewed = Pick<NamespaceReport, 'namespace' | 'unapplied' | 'leftOut' | 'rollout'>
@@ -36,6 +37,8 @@ export type DescribedDeployment = {
 
 export type DeploymentSetting = CommandSetting & {
   readonly cluster: Cluster
+  /** The files before the review's edits. */
+  readonly filesOf: (namespace: string) => OpenedNamespace
   /** Undefined for files that were uploaded to a broker. */
   readonly repository: GroupedRepository | undefined
 }
@@ -78,6 +81,8 @@ export function describeDeployment(
         : printSourcesOf(view, repository, pieces, { ...policies, isLacked }),
     upgrades: byHand.flatMap((top) => (top.kind === 'chart' ? upgradeCommand(top, namespace, flags) : [])),
   }
+  const [before, after] = [parseInput(namespace, setting.filesOf(namespace)), parseInput(namespace, view)]
+  const shiftedRules = findShiftedRules(cluster, { before: before.cluster, after: after.cluster }, namespace)
   const closesEarly = by.length === 0 && tops.some(({ kind }) => kind === 'chart') && helmClosesEarly(policies)
   // A repair keeps its commands, because it cannot wait for a new deployer.
   const isLeftToGit =
@@ -86,6 +91,7 @@ export function describeDeployment(
     manual: isLeftToGit ? { ...manual, sources: [], upgrades: [] } : manual,
     deployment: {
       ...(closesEarly && { closesEarly }),
+      ...(shiftedRules && { shiftedRules }),
       unapplied,
       leftOut,
       by,

@@ -177,9 +177,10 @@ type PlanCommands = Pick<ApplyPlan, 'enforce' | 'watch' | 'endTrial' | 'others'>
 
 /** The commands of one namespace always name it. */
 const deploymentSettingOf = memoize(
-  ({ cluster, store: { repository }, flags }: ApplySetting): DeploymentSetting => ({
+  ({ cluster, store: { repository, filesOf }, flags }: ApplySetting): DeploymentSetting => ({
     cluster,
     repository,
+    filesOf,
     flags,
     readOptions: readOptionsOf(repository, flags),
     isWhole: () => false,

@@ -15,10 +15,26 @@ export function policyAgentOf(cluster: Cluster): PolicyAgentRow | undefined {
 }
 
 export function deviationsOf(cluster: Cluster): PolicyDeviations {
-  const { deviations, mode } = policyAgentOf(cluster) ?? {}
-  const agents = mode === undefined ? [] : agentsOf(cluster, mode.agent)
-  const isInMode = agents.length > 0 && agents.every(({ args }) => flagValueOf(args, mode?.flag ?? '') === mode?.value)
-  return { ...deviations, ...(isInMode && mode?.deviations) }
+  const row = policyAgentOf(cluster)
+  const opensNodePorts = row && nodePortsOf(cluster, row)
+  return { ...row?.deviations, ...(opensNodePorts && { opensNodePorts }), ...modeOf(cluster)?.deviations }
+}
+
+/** Returns the mode of the agent, if every one of its pods has it. */
+export function modeOf(cluster: Cluster): PolicyAgentRow['mode'] {
+  const { mode } = policyAgentOf(cluster) ?? {}
+  if (mode === undefined) return undefined
+  const agents = agentsOf(cluster, mode.agent)
+  return agents.length > 0 && agents.every(({ args }) => flagValueOf(args, mode.flag) === mode.value) ? mode : undefined
+}
+
+/** A distribution that embeds the agent passes the range of its own flag with the same name. */
+function nodePortsOf(cluster: Cluster, { agent, deviations }: PolicyAgentRow): PolicyDeviations['opensNodePorts'] {
+  const usual = deviations?.opensNodePorts
+  if (usual === undefined) return undefined
+  const args = agentsOf(cluster, agent)[0]?.args ?? platformOf(cluster).serverArgs ?? []
+  const [, from, to] = /^(\d+)[-:](\d+)$/.exec(flagValueOf(args, usual.flag) ?? '') ?? []
+  return from === undefined ? usual : { ...usual, range: { from: Number(from), to: Number(to) } }
 }
 
 /** With `--semantics`, policies apply as that engine defines them. */

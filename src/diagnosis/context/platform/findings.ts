@@ -11,6 +11,11 @@ export const platformFindings = {
       'kube-router applies the rules of both directions of one policy to each, and so allows a denied connection.',
     fix: 'Split the policy into one for Ingress and one for Egress.',
   },
+  'platform.new-pod-refused': {
+    severity: 'warning',
+    meaning: 'A closed server can refuse the new pod of a job until the network plugin has admitted that pod.',
+    fix: 'Retry the call, or wait a few seconds before the first one.',
+  },
   'platform.policy-not-enforced': {
     severity: 'warning',
     meaning: 'No agent in the cluster enforces policies of this kind, so they protect nothing.',

@@ -12,7 +12,7 @@ import { isNodeLocalDns } from '../environment/engine-settings'
 import { policyEngines } from '../environment/policy-engines'
 import { agentsOf, ciliumSettings } from './agents'
 import { absentKindsOf, platformOf } from './detect-platform'
-import { deviationsOf, policyAgentOf } from './deviations'
+import { deviationsOf, modeOf, policyAgentOf } from './deviations'
 import { nodeResolverOf } from './node-resolver'
 
 export const pluginViewOf = memoizePerObjects((context): PluginView => {
@@ -56,7 +56,7 @@ export function policySupportOf(context: Context): PolicySupport {
     hasCiliumPolicies,
     hasNameRules: hasCiliumPolicies && ciliumSettingsOf(cluster).hasL7Proxy,
     namePolicyKind: hasCiliumPolicies ? undefined : enforcedNameKindsOf(context)[0],
-    newPod: deviationsOf(cluster).closesUnselected === undefined ? policyAgentOf(cluster)?.newPod : 'dropped',
+    newPod: (modeOf(cluster) ?? policyAgentOf(cluster))?.newPod,
   }
 }
 

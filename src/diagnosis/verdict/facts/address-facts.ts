@@ -178,7 +178,8 @@ function ofBackends(cluster: Cluster, { asked: [call], symptom: { located, error
         ? `${describePod(pod)} passes its readiness probe on port ${port}`
         : `${describePod(pod)} declares ${declared.length > 0 ? `port ${joinWithLimit(declared, 4)}` : 'no port'}${port ? `, and no readiness probe shows that it listens on ${port}` : ''}`),
     isOfConnection &&
-      client?.nodeName !== undefined &&
+      client !== undefined &&
+      nodesOf(located.client?.pods ?? []) !== '' &&
       nodesOf(backends) !== '' &&
       (backends.includes(client)
         ? 'the client is itself a pod of this Service'

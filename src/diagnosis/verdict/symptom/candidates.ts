@@ -19,6 +19,7 @@ import type { PlacedSymptom, SymptomQuestion } from '../question'
 import { newCause } from '../route-verdict'
 import { causeOf, type Placed, type VerdictCause, verdictOf } from '../verdict'
 import { faultsOfClients } from './client-faults'
+import { earlyCallOf } from './early-call'
 import { searchCaptureOf } from './search-capture'
 
 /** The most likely first. */
@@ -34,6 +35,7 @@ export function candidatesOf(assessment: Assessment, question: SymptomQuestion):
     ...(asked.length === 0 ? faultsOfAnyTarget(assessment, symptom) : []),
     ...(call ? faultsOfClients(context, call, symptom) : []),
     ...searchCaptureOf(question),
+    ...asked.flatMap((one) => earlyCallOf(context, one, symptom.error)),
   ]
   return causes.map((cause) => ({ cause, role: 'candidate' }))
 }

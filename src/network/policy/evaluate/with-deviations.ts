@@ -1,6 +1,7 @@
 /** Adapts an engine's semantics to the known deviations of the agent that enforces the policies. */
 
 import { groupBy } from '#base/group-by'
+import type { PortRange } from '#base/port-range'
 import type { CompiledPolicy, PolicyRule } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import type { IpBlockPeer, NetworkPolicy } from '#objects/model/network-policy'
@@ -9,7 +10,7 @@ import { sharingExcepts } from './aws-except'
 import { selectingHostPods } from './aws-host-pods'
 import { describeEndpoint } from './describe-policy'
 import type { EndpointClass } from './endpoint'
-import type { DirectionRules, ExplainedDecision, RuleAtPort, Semantics } from './semantics'
+import type { DirectionRules, ExplainedDecision, ProtocolAndPort, RuleAtPort, Semantics } from './semantics'
 
 export function withDeviations(
   semantics: Semantics,
@@ -22,6 +23,7 @@ export function withDeviations(
   if (deviations.skipsIpv6Policies !== undefined) adapted = skippingIpv6Policies(adapted)
   if (deviations.selectsHostPods !== undefined) adapted = selectingHostPods(adapted, cluster)
   if (filtersOwnNode !== undefined) adapted = filteringOwnNode(adapted)
+  if (deviations.opensNodePorts) adapted = openingNodePorts(adapted, agent, deviations.opensNodePorts.range)
   if (sharesChain !== undefined) adapted = sharingChains(adapted, agent)
   if (sharesExcepts !== undefined) adapted = sharingExcepts(adapted, agent)
   return closesUnselected === undefined ? adapted : closingUnselected(adapted, agent)
@@ -56,6 +58,36 @@ function filteringOwnNode(semantics: Semantics): Semantics {
     ...semantics,
     decide: (directionRules, rules, at) => semantics.decide(adapt(directionRules), rules, at),
     evaluator: (directionRules, rules, at) => semantics.evaluator(adapt(directionRules), rules, at),
+  }
+}
+
+/** A call to the NodePort of a Service goes on to a pod, so this concerns only a process on the node itself. */
+function openingNodePorts(semantics: Semantics, agent: string, { from, to }: PortRange): Semantics {
+  const isOpen = ({ direction, subject, peer, locality }: DirectionRules, at: ProtocolAndPort): boolean =>
+    direction === 'egress' &&
+    subject.kind === 'pod' &&
+    peer.kind === 'node' &&
+    locality === 'same-node' &&
+    ['TCP', 'UDP', 'SCTP'].includes(at.protocol) &&
+    at.port >= from &&
+    at.port <= to
+  const sentence = `${agent} applies no policy to the ports ${from} to ${to} of a pod's own node, which are its NodePort range`
+  const opened: ExplainedDecision = {
+    decision: 'allowed',
+    because: [{ code: 'policy.own-node-ports', sentence }],
+    deciding: new Set(),
+    tiers: '',
+    changes: [],
+  }
+  return {
+    ...semantics,
+    ownPorts: (protocol) => [...(semantics.ownPorts?.(protocol) ?? []), from, to],
+    decide: (directionRules, rules, at) =>
+      isOpen(directionRules, at) ? 'allowed' : semantics.decide(directionRules, rules, at),
+    evaluator(directionRules, rules, at) {
+      const standard = semantics.evaluator(directionRules, rules, at)
+      return standard.decision !== 'allowed' && isOpen(directionRules, at) ? opened : standard
+    },
   }
 }
 

@@ -127,6 +127,7 @@ function ownTopicOf([item, second]: RowItems): Topic {
   if (section === 'baseline') return 'shared-peers'
   if (code === 'group-offered') return 'groups'
   if (!isBlocking(item)) return 'optional'
+  if (code === 'start-refused') return 'single'
   if (section === 'usual' && proposesNetwork(item)) return 'moving-servers'
   if (section === 'blocked' || section === 'guarantee' || section === 'trial' || section === 'usual') return section
   if (code === 'connection-waiting') return 'overdue'
