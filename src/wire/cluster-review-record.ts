@@ -176,6 +176,7 @@ const Card = Type.Object({
     Type.Object({
       guarantee: Type.String(),
       connection: Type.Object(connectionFields, { description: 'A forbidden connection that the files allow' }),
+      ids: texts,
       canExcept: Type.Boolean({ description: 'False if an exception for it would leave nothing of the guarantee' }),
       hasRules: Type.Boolean({ description: 'False if it passes only because both ends are open' }),
       openNamespaces: texts,
@@ -262,7 +263,7 @@ const Screen = Type.Object({
   workloadChoices: Type.Array(Type.Object({ key: Type.String(), name: Type.String(), ports: texts }), {
     description: 'The workloads with their short names, and the ports on which they are known to listen',
   }),
-  hasAccessLines: Type.Boolean({ description: 'Whether the access files have any decision' }),
+  hasAccessLines: Type.Boolean({ description: 'Whether the access files allow any connection beside cluster DNS' }),
   changedFiles: Type.Integer(),
   writeProblem: Type.Optional(Type.String({ description: 'Why the files of a checkout cannot be written' })),
 })

@@ -89,6 +89,20 @@ test('a cluster with a closed namespace is reviewed as it is, and takes no decis
   expect(await broker.send(path, { rounds: [], files: [] })).toMatchObject({ screen: { hasFiles: true } })
 })
 
+test('the preview of a change names its traffic, and a mistake in its connection is an error', async () => {
+  const { broker } = await start('samples/demo')
+  const pattern = 'shop/web -> shop/cache:6379'
+  const body = { files: [], rounds: [[{ verb: 'allow', id: pattern }]] }
+  const previewOf = (text: string) => `${path}/preview?action=allow&pattern=${encodeURIComponent(text)}`
+  expect(await broker.send(previewOf(pattern), body)).toMatchObject({
+    traffic: ['No recorded traffic has used this connection.'],
+    refusal: null,
+  })
+  expect((await broker.post(previewOf('shop/web'), body)).status).toBe(400)
+  const access = await broker.send(`${path}/access?workload=shop/cache&hops=1&under=files`, body)
+  expect(access).toMatchObject({ title: 'shop/cache', workload: 'shop/StatefulSet/cache' })
+})
+
 test('a peer counts as used only if it had traffic in the period', async () => {
   const { broker } = await start('samples/demo')
   const call = { pod: 'gateway-7b8f9d5c66-q2p7s', namespace: 'payments', ip: '10.244.2.13', type: 'EGRESS' } as const

@@ -33,6 +33,22 @@ const map = () => `${demo.url}/map?namespace=shop`
 const builder = '/policy?target=shop/db&recycledIps=true'
 const impact = (page: Page) => page.getByRole('region', { name: 'Impact' })
 
+/** Downloads the files, compares them with those of the summary's commands, and returns their directory. */
+async function expectArchiveOfCommands(page: Page): Promise<string> {
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-review-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  execFileSync('tar', ['-xz', '-C', directory], { input: await downloaded(page, 'Download files') })
+  const [unpacked, byCommand] = [join(directory, 'policies'), join(directory, 'other', 'policies')]
+  for (const file of ['demo/policies.yaml', 'demo-teams/ingress-policies.yaml', 'demo-teams/portolan-decisions.txt'])
+    cpSync(join('samples', file), join(byCommand, basename(file)))
+  const commands = await page.locator('details .command-line code').allTextContents()
+  await runCommands(commands.map((line) => line.replace(' policies ', ` ${byCommand} `).replace('URL', demo.url)))
+  // The demo goes on recording, and the comments count the connections.
+  const withoutCounts = (tree: object) => JSON.stringify(tree).replaceAll(/\d+ connections?/g, '')
+  expect(withoutCounts(readTree(unpacked))).toBe(withoutCounts(readTree(byCommand)))
+  return unpacked
+}
+
 test('six answers lead from Overview to the intruder failing, and the archive has the files of the command', async () => {
   const { page } = await open(demo.url, { permissions: ['clipboard-read', 'clipboard-write'] })
   await textOf(page.getByRole('region', { name: 'Namespaces with default deny' })).toMatch(/1\s+of 12 enforced/)
@@ -52,17 +68,7 @@ test('six answers lead from Overview to the intruder failing, and the archive ha
   expect(await page.locator('dialog pre').textContent()).not.toMatch(/ReplicaSet|without a record/)
   await page.keyboard.press('Escape')
 
-  const directory = mkdtempSync(join(tmpdir(), 'portolan-review-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  execFileSync('tar', ['-xz', '-C', directory], { input: await downloaded(page, 'Download files') })
-  const [unpacked, byCommand] = [join(directory, 'policies'), join(directory, 'other', 'policies')]
-  for (const file of ['demo/policies.yaml', 'demo-teams/ingress-policies.yaml', 'demo-teams/portolan-decisions.txt'])
-    cpSync(join('samples', file), join(byCommand, basename(file)))
-  const commands = await page.locator('details .command-line code').allTextContents()
-  await runCommands(commands.map((line) => line.replace(' policies ', ` ${byCommand} `).replace('URL', demo.url)))
-  // The demo goes on recording, and the comments count the connections.
-  const withoutCounts = (tree: object) => JSON.stringify(tree).replaceAll(/\d+ connections?/g, '')
-  expect(withoutCounts(readTree(unpacked))).toBe(withoutCounts(readTree(byCommand)))
+  const unpacked = await expectArchiveOfCommands(page)
 
   await link(page, 'Waiting').click()
   await textOf(page.getByRole('region', { name: /^Team/ }).locator('h2, b')).toBe(
@@ -101,6 +107,29 @@ test('six answers lead from Overview to the intruder failing, and the archive ha
   const changed = page.getByRole('region', { name: /changed files/i })
   await changed.getByText('policies/own.yaml', { exact: true }).click()
   await textOf(changed).toMatch(/# <img src=x>.*^- +- ports/ms)
+})
+
+test('in the closed demo, ten clicks remove one caller of the database, allow another, and get the files', async () => {
+  const { page } = await open(`${demo.url}/review`, { viewport: { width: 1366, height: 850 } })
+  await answerAll(page)
+  await link(page, 'Traffic').click()
+  await page.getByRole('region', { name: 'Incidents' }).getByRole('link').nth(1).waitFor()
+  expect((await page.locator('.canvas').boundingBox())?.height).toBeGreaterThanOrEqual(600)
+  await button(page, /^shop\/db,/).click()
+  await link(details(page), 'Access').click()
+  const ingress = textOf(page.getByRole('region', { name: 'Ingress' }))
+  await ingress.toMatch(/shop\/catalog\s+TCP 5432\s+Admitted by .*shop\/db-access, handwritten in .*DATABASE_URL/s)
+  await button(page, 'Remove shop/web → shop/db:5432').click()
+  await textOf(page.getByRole('dialog')).toContain('No recorded traffic has used this connection.')
+  await button(page, 'Remove').click()
+  await button(page, 'Allow a connection').click()
+  await page.keyboard.type('invoices')
+  await page.getByRole('option', { name: 'billing/invoices' }).click()
+  await button(page, 'Allow').click()
+  await ingress.toMatch(/billing\/invoices New\s+TCP 5432\s+Allowed on.*shop\/web Removed/s)
+  await link(page, 'Review and download files').click()
+  await textOf(summary(page)).toMatch(/^READY/)
+  await expectArchiveOfCommands(page)
 })
 
 test('the demo prints under ten lines and shows a map that updates live, without overlapping labels', async () => {

@@ -38,8 +38,8 @@ function copyOfClosed(): string {
   return directory
 }
 
-async function openPage(directory: string, path: string): Promise<Page> {
-  const child = spawn(process.execPath, ['bin/portolan.js', 'policy', 'review', directory, '--web', ...input])
+async function openPage(directory: string, path: string, ...more: string[]): Promise<Page> {
+  const child = spawn(process.execPath, ['bin/portolan.js', 'policy', 'review', directory, '--web', ...input, ...more])
   const ended = once(child, 'close')
   onTestFinished(async () => {
     child.kill('SIGINT')
@@ -167,6 +167,26 @@ test('the form shows a refusal before the confirmation, and names no flag', asyn
   expect(await button(dialog(page), 'Allow').isDisabled()).toBe(true)
 })
 
+test('the form names another workload that would gain the same access', async () => {
+  const twin = join(root, 'twin.json')
+  const labels = { app: 'proxy' }
+  const template = { metadata: { labels }, spec: { containers: [{ name: 'c', image: 'i' }] } }
+  const metadata = { name: 'twin', namespace: 'edge' }
+  const spec = { selector: { matchLabels: labels }, template }
+  writeFileSync(twin, JSON.stringify({ apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec }))
+  const page = await openPage(copyOfClosed(), '/access?workload=shop/db', '--from', twin)
+  await button(page, 'Allow a connection').click()
+  await page.keyboard.type('edge/proxy')
+  await textOf(dialog(page)).toContain('edge/twin → shop/db gains TCP 5432.')
+})
+
+test('cluster DNS has no button that cuts it', async () => {
+  const page = await openPage(closed, '/access?workload=kube-system/coredns')
+  const queries = table(page, 'Ingress').getByRole('row', { name: /^shop\/api UDP 53/ })
+  await textOf(queries).toContain('Every pod needs it.')
+  expect(await button(queries, /^(Remove|Block)/).count()).toBe(0)
+})
+
 test('a row names the handwritten file or the chart that admits it', async () => {
   const directory = copyOfClosed()
   const policy = (name: string, port: number, labels: object) => ({
@@ -200,9 +220,8 @@ test('a violated guarantee has buttons that remove the access or make an excepti
   await button(page, /^Make an exception/).click()
   await button(dialog(page), 'Make the exception').click()
   await button(page, /^Remove this access shop\/backup/).click()
-  await button(dialog(page), 'Remove').click()
-  await button(page, 'Summary').click()
-  await textOf(summary(page)).toMatch(/never \* -> shop\/db:5432 holds .*with 1 exception/)
+  await button(dialog(page), 'Block').click()
+  await textOf(summary(page)).toMatch(/^READY.*never \* -> shop\/db:5432 holds .*with 1 exception/s)
   await button(page, 'Write files').click()
   await textOf(summary(page)).toContain('Wrote')
   expect(await canConnect(directory, 'shop/api -> shop/db:5432')).toBe(true)

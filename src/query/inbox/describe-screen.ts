@@ -48,7 +48,7 @@ export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'lacksWorkloads'
   readonly workloads: readonly string[]
   /** The same workloads with their short names and ports. */
   readonly workloadChoices: readonly WorkloadChoice[]
-  /** Whether the access files have any decision. */
+  /** Whether the access files allow any connection beside cluster DNS. */
   readonly hasAccessLines: boolean
   readonly changedFiles: number
 }
@@ -115,7 +115,7 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
       .map(({ key }) => key)
       .sort(compareText),
     workloadChoices: listWorkloadChoices(assessment),
-    hasAccessLines: assessment.decisions.access.lines.some(({ by }) => by !== 'platform'),
+    hasAccessLines: assessment.decisions.access.lines.some(({ verb, by }) => verb !== 'deny' && by !== 'platform'),
     changedFiles,
   }
 }

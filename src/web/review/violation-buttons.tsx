@@ -12,10 +12,12 @@ import type { Screen } from './use-review'
 type ViolationButtonsProps = { readonly screen: Screen; readonly violation: Violation }
 
 export function ViolationButtons({ screen, violation }: ViolationButtonsProps): ReactNode {
-  const { guarantee, connection, canExcept, hasRules, openNamespaces, places } = violation
+  const { guarantee, connection, ids, canExcept, hasRules, openNamespaces, places } = violation
   const [, store] = useSession()
   const [dialog, setDialog] = useState<'remove' | 'except'>()
   const title = titleOfConnection(connection)
+  // A connection that is only removed would return as a question, which the guarantee has already answered.
+  const action = ids.length > 0 ? 'block' : 'remove'
   const form = {
     workloads: screen.workloadChoices,
     decide: (decisions: readonly WordedDecision[]) => store.update((one) => withOwnRound(one, decisions)),
@@ -45,7 +47,7 @@ export function ViolationButtons({ screen, violation }: ViolationButtonsProps): 
         </span>
       </button>
       {dialog === 'remove' && (
-        <ChangeDialog draft={{ ...connection, action: 'remove', row: { ids: [], canBlock: false } }} {...form} />
+        <ChangeDialog draft={{ ...connection, action, row: { ids, canBlock: false } }} {...form} />
       )}
       {dialog === 'except' && <GuaranteeDialog start={connection} guarantee={guarantee} {...form} />}
     </div>

@@ -2,8 +2,10 @@
 
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { judgeGuarantee, statesOfReview } from '#policies/assessment/judge-guarantees'
+import { idOfNeed } from '#policies/decisions/ids'
+import { isDeclared, isRecorded } from '#policies/needs/need'
 import { isWithinPattern } from '#policies/patterns/pattern-scope'
-import { patternEndOf, patternPortsOf } from '#policies/review/allowed-steps'
+import { needsOfStep, patternEndOf, patternPortsOf } from '#policies/review/allowed-steps'
 import type { QuestionItem } from '#policies/review/questions/question'
 import type { Connection } from './access-change'
 import { connectionOf } from './list-rows'
@@ -13,6 +15,8 @@ export type Violation = {
   readonly guarantee: string
   /** A forbidden connection that the files allow. */
   readonly connection: Connection
+  /** The ids of the recorded or declared connections between its two workloads. */
+  readonly ids: readonly string[]
   /** Unset if an exception for that connection would leave nothing of the guarantee. */
   readonly canExcept: boolean
   /** Unset if no rule admits the connection, because both ends are open. */
@@ -36,9 +40,12 @@ export function describeViolation(assessment: ClusterAssessment, item: QuestionI
     server: patternEndOf(inventory, server) ?? stated.pattern.server,
     ports: patternPortsOf(ports) ?? stated.pattern.ports,
   }
+  const ends = { source: { member: client, owner: client.owner }, target: { member: server, owner: server.owner } }
+  const needs = (client.owner && server.owner && needsOfStep(assessment.clusterNeeds, { ends }, ports)) ?? []
   return {
     guarantee: stated.text,
     connection: connectionOf(pattern),
+    ids: needs.filter((need) => isRecorded(need) || isDeclared(need)).map((need) => idOfNeed(need)),
     canExcept: !isWithinPattern(inventory, stated.pattern, pattern),
     hasRules: item.rules.length > 0,
     openNamespaces: situation.openNamespaces,

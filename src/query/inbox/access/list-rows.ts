@@ -8,15 +8,18 @@ import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import { namespaceOfEnd } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { printAccessPorts } from '#policies/access/access-text'
+import { viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfNeed, idsOfNeed } from '#policies/decisions/ids'
 import { patternOfNeed } from '#policies/decisions/pattern-of-need'
+import { isUnexplained } from '#policies/items/irregularity'
 import { countSuccesses, countUse } from '#policies/needs/count-use'
 import { isDeclared, isRecorded, type Need, type Side } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
-import { type Pattern, printEnd, printPorts } from '#policies/patterns/pattern'
+import { type Pattern, type PatternEnd, printEnd, printPorts } from '#policies/patterns/pattern'
 import { everyPort, intersectPorts, singlePort, subtractPorts, unitePorts } from '#policies/patterns/port-sets'
 import type { PathStep } from '#policies/reach/find-paths'
+import { isSingleAddress } from '#policies/reach/population'
 import type { PodOwner } from '#policies/record/pod-owners'
 import {
   calledNamesIn,
@@ -90,7 +93,9 @@ function rowsOfStep(setting: RowSetting, step: PathStep, ofWorkload: readonly Ac
       })
   const rows = parts.map((ports) => allowedRow(setting, step, ports, linesOn(ports)))
   if (unknown.size === 0) return rows
-  return [...rows, { ...allowedRow(setting, step, unknown, linesOn(unknown)), state: 'uncertain' }]
+  const row = allowedRow(setting, step, unknown, linesOn(unknown))
+  const why = ['The input does not show whether a rule matches this connection.', ...row.why]
+  return [...rows, { ...row, state: 'uncertain', why, actions: [] }]
 }
 
 function allowedRow(setting: RowSetting, step: PathStep, ports: PortRanges, lines: readonly AccessLine[]): AccessRow {
@@ -104,9 +109,11 @@ function allowedRow(setting: RowSetting, step: PathStep, ports: PortRanges, line
   const [client, server] = [step.ends.source, step.ends.target].map(({ member }) => patternEndOf(inventory, member))
   const connection = client && server ? connectionOf({ client, server, ports: patternPortsOf(ports) }) : null
   // The connections to some names or addresses do not make up a rule for the internet or for a range.
-  const isOnePeer = step.ends[side].owner !== undefined || server?.kind === 'name'
+  const isOnePeer = namesOnePeer(side === 'source' ? client : server)
   const ids = isOnePeer ? (needs ?? []).filter(isKnown).map((need) => idOfNeed(need)) : []
   const isStillOpen = isOnePeer && needs?.some((need) => isDeniedByUser(assessment, need)) === true
+  // Without cluster DNS, a pod can call nothing by name.
+  const isChangeable = connection !== null && under === 'files' && !allowing.some(({ by }) => by === 'platform')
   const offers: Record<AccessAction, boolean> = {
     allow: isWaiting,
     block: ids.length > 0 && !isStillOpen,
@@ -117,6 +124,7 @@ function allowedRow(setting: RowSetting, step: PathStep, ports: PortRanges, line
     ...(isStillOpen ? ['You blocked it, and these policies still allow it.'] : []),
     ...allowing.flatMap((line) => wordLine(decisions, line)),
     ...wordOwners(rules),
+    ...(allowing.length === 0 ? wordRulesWithoutLine(rules) : []),
     ...(egress?.isOpen ? [`No policy limits the egress of ${titleAt(inventory, step, 'source')}.`] : []),
     ...(ingress?.isOpen ? [`No policy limits the ingress of ${titleAt(inventory, step, 'target')}.`] : []),
     ...(names.length > 0 ? [`Used for ${joinWithLimit(names, 3)}.`] : []),
@@ -132,9 +140,13 @@ function allowedRow(setting: RowSetting, step: PathStep, ports: PortRanges, line
     rules,
     connection,
     ids,
-    actions:
-      connection && under === 'files' ? (['allow', 'remove', 'block'] as const).filter((one) => offers[one]) : [],
+    actions: isChangeable ? (['allow', 'remove', 'block'] as const).filter((one) => offers[one]) : [],
   }
+}
+
+function namesOnePeer(end: PatternEnd | undefined): boolean {
+  if (end?.kind === 'range') return isSingleAddress(end.prefix)
+  return end?.kind === 'workload' || end?.kind === 'name' || end?.kind === 'api-server'
 }
 
 /** A review adds connections that only stand for the next pod, address or port. */
@@ -147,7 +159,11 @@ function undecidedRows({ assessment, owner, side, under }: RowSetting): readonly
   const isUndecided = (need: Need): boolean =>
     under === 'files' ? standingOf(need) === 'denied' : today.verdictOf(need).kind === 'denied' && !need.obsolete
   const needs = needsOfOwner(clusterNeeds, owner, otherSide[side]).filter((need) => isKnown(need) && isUndecided(need))
-  return [...groupBy(needs, (need) => `${need[side].key} ${need.protocol}`).values()].map((same) => {
+  const view = assessment.workspace.has(owner.namespace) ? viewOf(assessment, owner.namespace) : undefined
+  const isSuspect = (need: Need): boolean => view !== undefined && isUnexplained(view, need)
+  // The button of a regular call must not also allow the ports that an intruder has tried on the same server.
+  const groups = groupBy(needs, (need) => `${need[side].key} ${need.protocol} ${isSuspect(need)}`)
+  return [...groups.values()].map((same) => {
     const [first] = same
     const peer = first[side]
     const ports = same.map(({ protocol, port }) => singlePort(protocol, port)).reduce(unitePorts)
@@ -160,6 +176,7 @@ function undecidedRows({ assessment, owner, side, under }: RowSetting): readonly
       ports: wordPorts(ports) || first.protocol,
       why: [
         under === 'files' ? 'The files deny it, and nobody has decided it.' : 'The applied policies deny it.',
+        ...(isSuspect(first) ? ["Nothing explains this traffic, so it can be an intruder's."] : []),
         ...wordDeclarations(same),
       ],
       ...wordUse(same),
@@ -256,6 +273,12 @@ export function wordDeclarations(needs: readonly Need[]): readonly string[] {
     ...sentences.slice(0, maxDeclarations),
     ...(more > 0 ? [`Declared by ${counted(more, 'more setting')}.`] : []),
   ]
+}
+
+/** A rule of Portolan's can also admit a peer that its line does not name, such as another address of the API server. */
+function wordRulesWithoutLine(rules: readonly RowRule[]): readonly string[] {
+  const names = [...new Set(rules.flatMap(({ owner, name }) => (owner === null ? name : [])))]
+  return names.length === 0 ? [] : [`Admitted by ${joinWithLimit(names, 3)}, which Portolan has written.`]
 }
 
 /** One sentence for each owner other than Portolan. */

@@ -1,7 +1,7 @@
 /** What a change of one connection would do, for the user to read before confirming it. */
 
 import { groupBy } from '#base/group-by'
-import { compareText } from '#base/text'
+import { compareText, joinWithLimit } from '#base/text'
 import { printDay } from '#flows/instant'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
@@ -15,8 +15,9 @@ import { findExample } from '#policies/reach/find-example'
 import type { PathStep } from '#policies/reach/find-paths'
 import { populationOf } from '#policies/reach/population'
 import { needsOfStep, pathsAround, titleAt } from '#policies/review/allowed-steps'
-import type { ClusterReview } from '#policies/review/review-cluster'
+import { type ClusterReview, shownReportsOf } from '#policies/review/review-cluster'
 import { counted, firstLines } from '#policies/words/phrases'
+import { isBlocking } from '#wire/review-sections'
 import type { AccessAction } from './access-change'
 import { wordDeclarations, wordPorts } from './list-rows'
 
@@ -51,7 +52,7 @@ export function previewChange(
     traffic,
     refusal: null,
     others: firstLines(wordOthers(assessment, after, question.pattern), maxOthers),
-    warnings: wordWarnings(after, question, needs),
+    warnings: [...wordShortfall(after, question), ...wordNewQuestions(before, after)],
   }
 }
 
@@ -66,20 +67,23 @@ function wordTraffic(needs: readonly Need[]): readonly string[] {
   ]
 }
 
-function wordWarnings(after: ClusterReview, { action, pattern }: ChangeQuestion, needs: readonly Need[]): string[] {
-  const { assessment } = after.outcome
+/** Says if the files do not end up doing what the user has chosen. */
+function wordShortfall(after: ClusterReview, { action, pattern }: ChangeQuestion): readonly string[] {
   if (after.paths.size === 0) return ['No file changes, because the files have this decision already.']
-  const example = findExample(populationOf(assessment), { pattern, exceptions: [] })
-  if (action === 'allow')
-    return example.kind === 'none' ? ['A policy that this review cannot edit still denies the connection.'] : []
+  const example = findExample(populationOf(after.outcome.assessment), { pattern, exceptions: [] })
+  if (action === 'allow') return example.kind === 'none' ? ['The policies still deny the connection afterwards.'] : []
   if (example.kind === 'allowed')
     return ['The connection still works, because another rule admits it, or no default deny applies.']
-  if (example.kind === 'unknown') return ['Portolan cannot tell whether the policies then deny the connection.']
-  const keys = new Set(needs.map(({ key }) => key))
-  const isAskedAgain = [...assessment.clusterNeeds.all.values()].some(
-    (need) => keys.has(need.key) && assessment.standingOf(need) === 'denied',
-  )
-  return isAskedAgain ? ['The review then asks about this connection, and is NOT READY until you answer.'] : []
+  return example.kind === 'unknown' ? ['Portolan cannot tell whether the policies then deny the connection.'] : []
+}
+
+function wordNewQuestions(before: ClusterReview, after: ClusterReview): readonly string[] {
+  const blockingOf = (review: ClusterReview): ClusterReview['reports'][number]['items'] =>
+    shownReportsOf(review).flatMap(({ items }) => items.filter(isBlocking))
+  const known = new Set(blockingOf(before).map(({ id }) => id))
+  const titles = [...new Set(blockingOf(after).flatMap(({ id, title }) => (known.has(id) ? [] : title)))]
+  if (titles.length === 0) return []
+  return [`The review then asks about ${joinWithLimit(titles, 3)}, and is NOT READY until you answer.`]
 }
 
 type AllowedStep = { readonly step: PathStep; readonly ports: PortRanges }
