@@ -133,7 +133,7 @@ function Row({ row, title, isSelected, showRules, hrefOf, change, undo }: RowPro
         )}{' '}
         {badge && <span className={`badge ${badge.tone}`}>{badge.word}</span>}
       </th>
-      <td data-label="Ports">{ports}</td>
+      <td data-label="Ports">{ports.replaceAll(',', ', ')}</td>
       <td>
         {why.map((sentence) => (
           <div key={sentence}>{sentence}</div>
