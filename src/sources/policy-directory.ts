@@ -132,11 +132,11 @@ function rejectOtherCase(root: string, path: string): void {
 
 /**
  * The process can be killed between two renames. A rule without its `wait` line would then allow a call for good,
- * and a default deny without its allow rules would cut everything off.
+ * and a default deny without its allow rules would cut everything off. A decision that moves reaches its new file first.
  */
 function inSafeOrder(files: ReadonlyMap<string, string>): readonly (readonly [string, string])[] {
   const rankOf = (name: string): number => {
-    if (isReviewFile(name)) return isDecisionsFile(name) ? 0 : 1
+    if (isReviewFile(name)) return isDecisionsFile(name) ? 1 : 0
     return /^zz-|default-deny/.test(basename(name)) ? 3 : 2
   }
   return [...files].sort(([first], [second]) => rankOf(first) - rankOf(second))

@@ -2,10 +2,12 @@
 
 import { statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
+import { accessFile } from '#policies/access/access-line'
+import type { StoredFile } from '#policies/store/decision-store'
 import type { Decisions } from '#policies/store/decisions'
-import { decisionsFile } from '#policies/store/decisions'
+import { accessPathOf, decisionsFile, decisionsPathOf, isReviewFile } from '#policies/store/decisions'
 import { decisionsOfFiles } from '#policies/store/workspace'
-import { basename, dirname } from '#system/paths'
+import { dirname } from '#system/paths'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
 import { pathIn } from './path-spelling'
@@ -16,7 +18,7 @@ export async function readDecisions(paths: readonly string[]): Promise<Decisions
   return decisionsOfFiles(await readDecisionFiles(paths))
 }
 
-export type DecisionFiles = readonly { readonly path: string; readonly text: string }[]
+export type DecisionFiles = readonly StoredFile[]
 
 /**
  * Each path is a directory, or a file beside the decisions.
@@ -28,10 +30,11 @@ export async function readDecisionFiles(paths: readonly string[], earlier?: Deci
   for (const path of paths.filter((one) => one !== '-')) {
     const candidates = statOf(path)?.isDirectory()
       ? (await listDirectory(path)).ignored
-      : [pathIn(dirname(path), decisionsFile)]
-    for (const file of candidates) if (basename(file) === decisionsFile && statOf(file)?.isFile()) found.add(file)
+      : [decisionsFile, accessFile].map((name) => pathIn(dirname(path), name))
+    for (const file of candidates) if (isReviewFile(file) && statOf(file)?.isFile()) found.add(decisionsPathOf(file))
   }
-  const read = (path: string): Promise<string> =>
+  const read = async (path: string): Promise<string | undefined> =>
+    statOf(path) &&
     readFile(path, 'utf8').catch(async (error: unknown) => {
       throw await explainFileError(path, error)
     })
@@ -41,11 +44,13 @@ export async function readDecisionFiles(paths: readonly string[], earlier?: Deci
       inherited.push(...(await findInheritedDecisions(path)))
   return Promise.all(
     [...new Set([...found, ...inherited])].map(async (path) => {
-      const text = await read(path)
-      // Empty lines keep the line numbers.
+      const [text, access] = await Promise.all([read(path), read(accessPathOf(path))])
       return {
         path,
-        text: found.has(path) ? text : text.replaceAll(/.+/g, (line) => (isForOneCluster(line) ? '' : line)),
+        // Empty lines keep the line numbers.
+        text: found.has(path) ? text : text?.replaceAll(/.+/g, (line) => (isForOneCluster(line) ? '' : line)),
+        // In an earlier format, the decisions file has every denial.
+        access: /^\W*format\s+[12]\b/m.test(access ?? '') && !/^format\s+3\b/m.test(access ?? '') ? undefined : access,
       }
     }),
   )

@@ -1,9 +1,11 @@
 /** A port range that the user has allowed by its id, beside groups and denials. */
+
 import { expect, test } from 'vitest'
 import { decisionsOf, makeDecisions } from '../simulation/check-choices'
 import { finishReview } from '../simulation/finish-review'
 import { call, choiceOf, db, reviewed, web } from '../simulation/small-shop'
 import { daysBetween } from '../simulation/world'
+import { expandLines } from '../support/stored-lines'
 
 test('a rare port of the range is a question only between other members', async () => {
   const ports = [33977, 46001, 37841, 50051, 41234, 58111]
@@ -144,9 +146,9 @@ test.each([
   ['second', 'first'],
 ])('denying the stored range of the member %s closes all of it, and leaves that of %s', async (denied, other) => {
   const { shop, passes } = await groupWithRange([kernelCall('shop/first'), kernelCall('shop/second')])
-  const [, id] = shop
-    .read('policies/shop/portolan-access.txt')
-    .match(`allow (\\w+) shop/app=${denied} .* on 32768-60999`)
+  const [, id] = expandLines(shop.read('policies/shop/portolan-access.txt')).match(
+    `allow (\\w+) shop/app=${denied} .* on 32768-60999`,
+  )
   expect(await shop.decide('--deny', id)).toBeUndefined()
   expect([passes(`shop/${denied}`, 40000), passes(`shop/${other}`, 40000)]).toEqual([false, true])
 })

@@ -54,7 +54,7 @@ describe.each(['denial', 'guarantee'])('a %s', (kind) => {
 
   test('may be the cause of a block if the input lacks the decisions', async () => {
     const { run, path, read, write } = await blockedShop()
-    rmSync(path('policies/portolan-decisions.txt'))
+    for (const file of ['decisions', 'access']) rmSync(path(`policies/portolan-${file}.txt`))
     expect((await run('explain', 'shop/web', 'shop/db', ...from)).out).toMatch(/blocked\s+on\s+purpose/)
     const carrier = 'policies/zz-shop.default-deny-ingress.networkpolicy.yaml'
     write(carrier, read(carrier).replace('portolan.dev/decisions', 'example.org/other'))

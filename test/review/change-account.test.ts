@@ -1,10 +1,12 @@
 /** `policy review --base` accounts for every file that differs, and passes only what it has understood. */
+
 import { cpSync, mkdirSync } from 'node:fs'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { deployment } from '../support/cluster-sketch'
 import { gitOpsChange } from '../support/gitops-change'
 import { copyOfCase } from '../support/review-copy'
 import { statedCluster } from '../support/stated-cluster'
+import { withoutId } from '../support/stored-lines'
 
 const root = 'clusters/prod/root.yaml'
 const app = 'apps/shop/app.yaml'
@@ -163,7 +165,7 @@ test('check passes a change that blocks a declared connection on purpose, as the
   const denial = '-n shop --flows ./flows.jsonl --from ./cluster.yaml --deny 57743d4f --reason retired'
   expect(await run(`policy review ./head ${denial}`)).toMatchObject({ code: 0 })
   expect([(await review()).code, (await run('check ./head --base ./base')).code]).toEqual([0, 0])
-  edit('policies/shop/portolan-decisions.txt', (text) => text.replace(/^deny 57743d4f.*\n/m, ''))
+  edit('policies/shop/portolan-access.txt', (text) => withoutId(text, '57743d4f'))
   expect((await run('check ./head --base ./base')).code).toBe(1)
 })
 

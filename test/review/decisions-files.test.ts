@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { copyOfCase } from '../support/review-copy'
 
 const inputs = '--from ./cluster.yaml --flows ./range/flows.jsonl'
+const olderDenial = 'deny 980ed889 kiln/glaze → 172.22.5.9:631\n'
 
 /** Closes kiln in `base/DIRECTORY`, and denies the printer. `head` is a copy. */
 async function withDenial(directory: string) {
@@ -26,7 +27,7 @@ describe.each(['kiln', '.', 'extras'])('a new policy in %s that admits a denied 
 test('a decisions file counts in a directory without policies', async () => {
   const { review, read, write } = await withDenial('kiln')
   write('moved/kiln/policies.yaml', read('closed/policies.yaml'))
-  write('moved/security/portolan-decisions.txt', read('base/kiln/portolan-decisions.txt'))
+  write('moved/security/portolan-decisions.txt', olderDenial)
   expect(await review(`./moved -n kiln ${inputs}`)).toMatchObject({ status: 'ready', needs: { decided: 1 } })
 })
 
@@ -36,7 +37,7 @@ test('the decisions of another cluster’s overlay do not count', async () => {
   for (const overlay of ['prod', 'staging']) write(`repo/${overlay}/kustomization.yaml`, 'resources: [policies.yaml]\n')
   write('repo/prod/policies.yaml', read('closed/policies.yaml'))
   write('repo/staging/policies.yaml', read('closed/policies.yaml').replaceAll('5984', '5985'))
-  write('repo/staging/portolan-decisions.txt', read('base/kiln/portolan-decisions.txt'))
+  write('repo/staging/portolan-decisions.txt', olderDenial)
   const { titles } = await review(`./repo -n kiln ${inputs} --from ./closed/policies.yaml`)
   expect(titles).toContain('denied kiln/glaze → 172.22.5.9:631')
 })
@@ -101,7 +102,8 @@ describe('the decisions of a base that two overlays share', () => {
     for (const overlay of ['prod', 'staging']) rmSync(path(`new/overlays/${overlay}/portolan-decisions.txt`))
     const before = await review(`./new/overlays/prod -n kiln ${inputs}`)
     await review(`./new/overlays/staging -n kiln ${inputs}`, '--allow', printer)
-    expect(read('new/overlays/staging/portolan-decisions.txt')).toContain('allow kiln/glaze -> 172.22.5.9')
+    expect(read('new/overlays/staging/portolan-access.txt')).toContain('allow kiln/glaze -> 172.22.5.9')
+    expect(read('new/overlays/staging/portolan-decisions.txt')).toContain('except kiln/glaze -> 172.22.5.9')
     expect(read('new/portolan-decisions.txt')).toBe(`${guarantee}\n`)
     expect(await review(`./new/overlays/prod -n kiln ${inputs}`)).toEqual(before)
   })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { closed, decisions, shop } from '../support/stated-cases'
+import { access, closed, shop } from '../support/stated-cases'
 
 test.each([
   ['shop/api -> 10.20.0.0/22:5432', []],
@@ -13,6 +13,6 @@ test.each([
   expect(await review('--deny', id)).toMatchObject({ code: 0, err: '', items: [] })
   expect([await evaluate('shop/api', '10.20.1.9:5432'), await evaluate('shop/api', '10.20.1.8:5432')]).toEqual([1, 0])
 
-  write(decisions, read(decisions).replace(/^deny .*10\.20\.1\.9.*\n/m, ''))
+  write(access, read(access).replace(/^deny .*10\.20\.1\.9.*\n/m, ''))
   expect((await review()).codes).toContain('pattern-denied')
 })

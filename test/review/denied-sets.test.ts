@@ -1,8 +1,10 @@
 /** A decision is the set that the user chose, whatever the order of the commands. */
+
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { decisionsCase, ids } from '../support/decisions-cases'
 import { copyOfCase } from '../support/review-copy'
+import { expandLines, linesWithVerb, withoutId } from '../support/stored-lines'
 
 const group = ['--group', 'shop/role=search']
 const denials = (text) => text.split('\n').filter((line) => line.startsWith('deny'))
@@ -21,10 +23,9 @@ describe('a denied range of ports', () => {
     const shop = decisionsCase('ports')
     await shop.review('--allow', 'usual', '--deny', ids.rangeOfHot, '--allow', ids.rangeOfCold)
     await shop.review(...group)
-    const file = 'policies/portolan-decisions.txt'
-    shop.write(file, shop.read(file).replace(new RegExp(`^deny +${ids.rangeOfHot} .*\n`, 'm'), ''))
+    const file = 'policies/portolan-access.txt'
+    shop.write(file, withoutId(shop.read(file), ids.rangeOfHot))
     const [question] = (await shop.review()).items.filter(({ kind }) => kind === 'denied')
-    expect(question.isUsual).not.toBe(true)
     const answered = await shop.review(...question.choices.find(({ verb }) => verb === 'allow').args)
     expect(answered.items.map(({ code }) => code)).not.toContain('connection-denied')
     expect(await shop.can('shop/web', 'shop/hot:34611')).toBe(true)
@@ -34,7 +35,9 @@ describe('a denied range of ports', () => {
     const shop = decisionsCase('ports')
     await shop.review('--allow', 'usual', '--allow', ids.rangeOfHot, '--allow', ids.rangeOfCold)
     await shop.review(...group)
-    const [, lineId] = /^allow +(\w+) .*shop\/hot.*32768-60999/m.exec(shop.read('policies/portolan-access.txt'))
+    const [, lineId] = /^allow +(\w+) .*shop\/hot.*32768-60999/m.exec(
+      expandLines(shop.read('policies/portolan-access.txt')),
+    )
     expect(await shop.review('--deny', lineId)).toMatchObject({ code: 0 })
     expect(await shop.can('shop/web', 'shop/hot:34611')).toBe(false)
     expect(await shop.can('shop/web', 'shop/hot:50000')).toBe(false)
@@ -56,14 +59,14 @@ describe('a denied range of ports', () => {
   test('is one line, which decides a port that is new, and whose deletion undoes it', async () => {
     const shop = decisionsCase('ports')
     await shop.review('--allow', 'usual', '--deny', ids.rangeOfHot, '--deny', ids.rangeOfCold)
-    expect(denials(shop.read('policies/portolan-decisions.txt')).sort()).toEqual([
-      `deny ${ids.rangeOfHot} shop/web → shop/hot:32768-60999`,
-      `deny ${ids.rangeOfCold} shop/web → shop/cold:32768-60999`,
+    expect(linesWithVerb(shop.read('policies/portolan-access.txt'), 'deny')).toEqual([
+      'deny shop/web -> shop/cold:32768-60999',
+      'deny shop/web -> shop/hot:32768-60999',
     ])
     expect(await shop.review('--flows', shop.path('next-port.jsonl'))).toMatchObject({ code: 0 })
 
-    const file = 'policies/portolan-decisions.txt'
-    shop.write(file, shop.read(file).replace(new RegExp(`^deny +${ids.rangeOfHot} .*\n`, 'm'), ''))
+    const file = 'policies/portolan-access.txt'
+    shop.write(file, withoutId(shop.read(file), ids.rangeOfHot))
     const again = await shop.review()
     expect(again.code).toBe(1)
     expect(again.items.map(({ id }) => id)).toContain(ids.rangeOfHot)

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { reasonsOf } from '#policies/plans/choose-items'
 import { itemId } from '#policies/store/item-id'
 import { copyOfCase } from '../support/review-copy'
+import { expandLines } from '../support/stored-lines'
 
 const kiln = '-n kiln --from ./cluster.yaml'
 
@@ -81,7 +82,7 @@ describe('the rule for the internet', () => {
     const { code, items } = await review(`${command} --remove ${internet}`)
     expect([code, items.map(({ id }) => id).sort()]).toEqual([1, [provider, upload].sort()])
     expect(policies('closed')).toEqual(original)
-    expect(read('closed/portolan-decisions.txt')).not.toContain('accept')
+    expect(read('closed/portolan-decisions.txt')).not.toMatch(/^accept/m)
   })
 
   test('is replaced by the recorded addresses and a denial in one command', async () => {
@@ -89,7 +90,7 @@ describe('the rule for the internet', () => {
     const result = await review(`${command} --remove ${internet} --allow ${provider} --deny ${upload}`)
     expect(result).toMatchObject({ status: 'ready', items: [] })
     expect(read(file).match(/cidr: [^}]*/g)).toEqual(['cidr: 203.0.114.7/32'])
-    expect(read('closed/portolan-decisions.txt')).toContain(`deny ${upload}`)
+    expect(expandLines(read('closed/portolan-access.txt'))).toContain(`deny ${upload}`)
   })
 
   test('is not removed by the denial of one name', async () => {
@@ -128,7 +129,10 @@ test('--allow of a blocked connection that the files allow says to apply them', 
   write('blocked.jsonl', JSON.stringify({ ...JSON.parse(call), firstSeen: time, lastSeen: time, decision: 'DROP' }))
   const inputs = '--from ./cluster.yaml --from ./applied.yaml --flows ./flows.jsonl --flows ./blocked.jsonl'
   const { findings, written } = await review(`./closed -n kiln ${inputs} --allow ca3fe2d4`)
-  expect(written).toEqual([expect.stringMatching(/portolan-access\.txt$/)])
+  expect(written).toEqual([
+    expect.stringMatching(/portolan-access\.txt$/),
+    expect.stringMatching(/portolan-decisions\.txt$/),
+  ])
   expect(findings).toContainEqual(
     expect.objectContaining({ code: 'review.still-blocked', hint: expect.stringMatching(/ca3fe2d4.*apply them/) }),
   )
@@ -139,7 +143,7 @@ describe('a reason', () => {
     const { review, read } = copyOfCase('kiln')
     const inputs = `${kiln} --flows ./flows.jsonl --flows ./range/flows.jsonl`
     await review(`./new ${inputs} --allow usual --deny 980ed889`, '--reason', 'not ours')
-    expect(read('new/portolan-decisions.txt')).toMatch(/^deny 980ed889 .*reason="not ours"$/m)
+    expect(read('new/portolan-access.txt')).toMatch(/^deny kiln\/glaze -> 172.22.5.9:631 .*reason="not ours"/m)
     expect(read('new/kiln.shelf-statefulset.networkpolicy.yaml')).not.toContain('not ours')
   })
 

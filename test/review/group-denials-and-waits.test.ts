@@ -1,7 +1,9 @@
 /** Denials of a call that passes through the rule of a group, and of a call that waits in two directories. */
+
 import { describe, expect, test } from 'vitest'
 import { defaultDenyOf, type Session } from '../simulation/session'
 import { call, choiceOf, db, everyDay, reviewed, web } from '../simulation/small-shop'
+import { expandLines } from '../support/stored-lines'
 
 const group = 'shop/tier=front'
 const member = (name: string, subnet: number) => ({
@@ -118,7 +120,7 @@ describe.each([
   }
 
   function verbsAtServer(shop: Session): string[] {
-    const lines = shop.read('policies/data/portolan-access.txt').split('\n')
+    const lines = expandLines(shop.read('policies/data/portolan-access.txt')).split('\n')
     return [...new Set(lines.filter((line) => line.includes('shop/app=web ->')).map((line) => line.split(' ')[0]))]
   }
 
@@ -146,15 +148,15 @@ describe.each([
     async (path) => {
       const shop = await waiting()
       await shop.run('policy', 'review', path, '-n', 'data', ...shop.inputs, ...writeAtServer)
-      expect(shop.read('policies/data/portolan-access.txt')).toContain('on 7000')
+      expect(shop.read('policies/data/portolan-access.txt')).toContain(':7000')
       expect(verbsAtServer(shop)).toEqual(['wait'])
     },
   )
 
-  test('is allowed once a person has deleted the wait from the decisions', async () => {
+  test('is blocked once a person has deleted its lines, and compiled', async () => {
     const shop = await waiting()
     shop.editDecisions((text) => text.replaceAll(/^wait .*\n/gm, ''))
-    expect(await shop.decide(...writeAtServer)).toBeUndefined()
-    expect(verbsAtServer(shop)).toEqual(['allow'])
+    expect(await shop.run('policy', 'compile', './policies')).toMatchObject({ code: 0 })
+    expect([verbsAtServer(shop), clientsOfDb(shop)]).toEqual([[], ['shop/api']])
   })
 })

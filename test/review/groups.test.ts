@@ -6,7 +6,7 @@ import { recordShop, shop } from '../support/made-up-shop'
 import { openRecording } from '../support/recorded-cases'
 
 const usual = ['--allow', 'usual']
-const decisions = 'policies/portolan-decisions.txt'
+const [access, decisions] = ['policies/portolan-access.txt', 'policies/portolan-decisions.txt']
 const withCode = ({ items }, code: string) => items.filter((item) => item.code === code)
 
 function open(name: string, namespace: string) {
@@ -60,7 +60,7 @@ describe('the sets of one search cluster', () => {
     expect((await review('--remove', pods)).status).toBe('ready')
     expect(await worksLater(...joining)).toBe(false)
     expect(await worksLater('search/main-hot-0', 'search/main-master-0:9300')).toBe(true)
-    expect(read(decisions)).not.toContain('group')
+    expect(read(access)).not.toContain('group')
   })
 
   test('keep the rules and the status of an earlier release, beside the offer', async () => {
@@ -110,10 +110,10 @@ describe('the disks of a storage cluster', () => {
   test('take the id that 0.9.0 offered for one connection, whose pattern a group for the namespace then covers', async () => {
     const { review, read, worksLater, policyText } = open('disks', 'storage')
     await review('--allow', '7c72da8a', ...usual)
-    expect(read(decisions)).toContain('allow storage/provisioner -> storage/app=disk:6800')
+    expect(read(access)).toContain('allow storage/provisioner -> storage/app=disk:6800')
     expect(await worksLater(...mounting)).toBe(false)
     expect((await review('--group', 'storage/*')).status).toBe('ready')
-    expect(read(decisions)).toContain('app=disk')
+    expect(read(access)).toContain('app=disk')
     expect(policyText()).not.toContain('app: disk')
     expect(await worksLater(...mounting)).toBe(true)
   })

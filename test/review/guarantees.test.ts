@@ -6,7 +6,7 @@ import { statedCluster } from '../support/stated-cluster'
 
 test('a guarantee is a line of the decisions, and holds in a closed cluster', async () => {
   const { review, read } = await guarded()
-  expect(read(decisions)).toContain(`\ndeny ${never} | reason="card data"\n`)
+  expect(read(decisions)).toContain(`\nnever ${never} | reason="card data"\n`)
   expect(await review()).toMatchObject({
     code: 0,
     summary: { patterns: { guarantees: [{ pattern: never, status: 'holds' }] } },
@@ -57,7 +57,7 @@ test('only an edit of the file lifts it, and that leads the review of the change
     code: 2,
     err: expect.stringMatching(/portolan-decisions.txt:\d/),
   })
-  write(decisions, read(decisions).replace(/^deny .*\n/m, ''))
+  write(decisions, read(decisions).replace(/^never .*\n/m, ''))
   expect((await review('--base', './base')).summary.patterns.lifted).toEqual([{ pattern: never, reason: 'card data' }])
   expect((await print('--base', './base')).out).toMatch(/^READY +The change lifts 1 guarantee\./)
 })

@@ -13,11 +13,11 @@ async function begun() {
 }
 
 describe('a waiting call', () => {
-  test('does not pass without the decisions file', async () => {
+  test('still waits without the decisions file', async () => {
     const { review, path } = await begun()
     await review('--ask', webToDb, '--ask', other)
     rmSync(path(decisions))
-    expect(await review()).toMatchObject({ code: 2, err: expect.stringContaining('portolan-decisions.txt is missing') })
+    expect((await review()).waiting.map(({ id }) => id).sort()).toEqual([other, webToDb])
   })
 
   test('is a question again if only its rule is left', async () => {
@@ -50,7 +50,14 @@ describe('the conflict of two branches in a policy', () => {
     await ours.review('--allow', 'febf6d34')
     await theirs.review('--allow', 'b1aaefc1')
     await both.review('--allow', 'febf6d34', '--allow', 'b1aaefc1')
-    ours.write(access, ours.read(access) + theirs.read(access).match(/^allow b1aaefc1 .*\n/m))
+    ours.write(
+      access,
+      ours.read(access) +
+        theirs
+          .read(access)
+          .match(/^(?:allow|workload) .*\n/gm)
+          .join(''),
+    )
     for (const [file, text] of Object.entries(theirs.policies()))
       if (!ours.has(`policies/${file}`)) ours.write(`policies/${file}`, text)
     return { ours, theirs, both }
@@ -62,14 +69,15 @@ describe('the conflict of two branches in a policy', () => {
     expect(await ours.review()).toMatchObject({
       code: 2,
       err: expect.stringMatching(
-        /git checkout --ours -- \S+db-statefulset\S+ && portolan .* --reprint \S+db-statefulset/,
+        /git checkout --ours -- \S+db-statefulset\S+ && portolan policy compile \S+policies$/m,
       ),
     })
   })
 
-  test('is repaired to the policies of both decisions', async () => {
+  test.each(['compile', '--reprint'])('is repaired to the policies of both decisions by %s', async (way) => {
     const { ours, both } = await merged()
-    expect((await ours.review('--reprint', ours.path(ofDb))).err).toBe('')
+    const repairing = way === 'compile' ? ours.run('policy compile ./policies') : ours.review(way, ours.path(ofDb))
+    expect((await repairing).err).toBe('')
     expect(ours.policies()).toEqual(both.policies())
   })
 
@@ -77,13 +85,15 @@ describe('the conflict of two branches in a policy', () => {
     ['pattern', ['--allow', 'shop/cold -> shop/db:5432']],
     ['group', ['--group', 'shop/role=search']],
   ])('is repaired without the rules of a %s that the other branch has removed', async (_, decision) => {
-    const { review, path, read, write, policies } = writerCase('search')
+    const { review, run, read, write, policies } = writerCase('search')
     await review('--allow', 'usual')
     const before = policies()
     await review(...decision)
-    write(decisions, read(decisions).replace(/^(?:allow|group) .*\n/m, ''))
-    expect((await review('--reprint', path(ofDb))).err).toBe('')
-    expect(policies()).toEqual(before)
+    write(access, read(access).replace(/^(?:allow shop\/cold -> shop\/db:5432 \| date|group ).*\n/m, ''))
+    expect((await run('policy compile ./policies')).err).toBe('')
+    // A policy that has lost its rules stays, because kubectl apply deletes nothing.
+    const withRules = Object.entries(policies()).filter(([file, text]) => file in before || /- (?:to|from):/.test(text))
+    expect(Object.fromEntries(withRules)).toEqual(before)
   })
 
   test('is left to the person who has edited the policy', async () => {

@@ -1,11 +1,13 @@
 /** A decision holds without its flows and under a new name, and a call that merely passes is not one. */
+
 import { readdirSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { accessCase, titlesOf } from '../support/access-cases'
 import type { Call } from '../support/cluster-sketch'
 import { statedCluster } from '../support/stated-cluster'
+import { expandLines } from '../support/stored-lines'
 
-const decisions = 'portolan-decisions.txt'
+const [access, decisions] = ['portolan-access.txt', 'portolan-decisions.txt']
 const [mailToDb, webToDb] = ['039d4032', '7197ffa5']
 
 describe('a call that only passes through the rule of its group', () => {
@@ -28,7 +30,7 @@ describe('a call that only passes through the rule of its group', () => {
 test('the rules of a group are listed after its line is deleted', async () => {
   const { review, edit } = accessCase('group-intruder')
   await review('--deny', 'shop/db -> internet')
-  edit(decisions, () => '')
+  edit(access, (text) => text.replace(/^group .*\n/m, ''))
   expect(titlesOf(await review(), 'rule-exceeds').join()).toContain('shop/part=search -> shop/app=db on 5432')
 })
 
@@ -96,8 +98,8 @@ describe('a waiting connection', () => {
     const { review, read, path } = accessCase(name, { record })
     const result = await review('--deny', id)
     expect([result.err, titlesOf(result, 'connection-admitted')]).toEqual(['', []])
-    expect(read(decisions)).not.toContain(`wait ${id}`)
-    expect(read(decisions)).toMatch(/^deny /m)
+    expect(read(decisions) + expandLines(read(access))).not.toContain(`wait ${id}`)
+    expect(read(access)).toMatch(/^deny /m)
     const policies = readdirSync(path('policies')).filter((file) => file.endsWith('.yaml'))
     expect(policies.map(read).join()).not.toMatch(new RegExp(`#.*${id}|wait ${id}`))
   })
@@ -141,7 +143,7 @@ describe('a waiting connection', () => {
   test('is answered by its exact pattern', async () => {
     const { review, read } = accessCase('two-waits-shop')
     await review('--allow', 'shop/web -> shop/db:5432')
-    expect(read(decisions).match(/^wait \w+/gm)).toEqual([`wait ${mailToDb}`])
+    expect(expandLines(read(access)).match(/^wait \w+/gm)).toEqual([`wait ${mailToDb}`])
   })
 
   test('can be answered without a record', async () => {
@@ -167,7 +169,7 @@ describe('a waiting connection', () => {
   test('is dated by the clock, and not by a flow from the future', async () => {
     const { review, read, path } = accessCase('two-waits-shop', { directory: 'new' })
     await review('--flows', path('future.jsonl'), '--ask', webToDb)
-    expect(Date.parse(/since=(\S+)/.exec(read(decisions))[1])).toBeLessThanOrEqual(Date.now())
+    expect(Date.parse(/^wait .*date=(\S+)/m.exec(read(access))[1])).toBeLessThanOrEqual(Date.now())
   })
 })
 

@@ -1,4 +1,5 @@
 /** `policy review --like`: the answers of another cluster propose and order, and decide nothing. */
+
 import { cpSync, readdirSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import {
@@ -15,6 +16,7 @@ import {
 import type { Call } from '../support/cluster-sketch'
 import { cilium } from '../support/deny-cluster'
 import { statedCluster } from '../support/stated-cluster'
+import { expandLines } from '../support/stored-lines'
 
 function proposalOf({ questions }, wanted: string): string[] {
   const { verb, id } = questions.find(({ topic }) => topic === wanted).choices.find(({ isSuggested }) => isSuggested)
@@ -59,9 +61,14 @@ describe('the answers of the other cluster', () => {
   })
 
   test('are read from the rules if it has no stored access', async () => {
-    const { like, path } = await afterStaging([toGateway, toDb, toCache], threeAnswers)
+    const { like, path, read, write } = await afterStaging([toGateway, toDb, toCache], threeAnswers)
     const files = readdirSync(path('staging'), { recursive: true }).filter((name) => /portolan-access/.test(name))
     expect(files).not.toEqual([])
+    const lines = expandLines(read('staging/shop/portolan-access.txt'))
+    const inOlderForm = (verb: string): string =>
+      new RegExp(`^(${verb} \\w+) .* \\| (.*)`, 'm').exec(lines).slice(1).join(' ')
+    const today = new Date().toISOString().slice(0, 10)
+    write('staging/shop/portolan-decisions.txt', `${inOlderForm('deny')}\n${inOlderForm('wait')} | since=${today}\n`)
     for (const file of files) rmSync(path(`staging/${file}`))
     expect(tableOf(await like(), 'like')).toEqual(threeProposals)
   })

@@ -1,8 +1,10 @@
 /** The clients of a load balancer, which a change to its Service can cut off or give other addresses. */
+
 import { cpSync, rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { call, choiceOf, db, reviewed, web } from '../simulation/small-shop'
 import { manifestsOf, printObjects } from '../simulation/world-objects'
+import { expandLines } from '../support/stored-lines'
 
 /** Returns a closed shop with one outside client. `verb` decides about the other clients of its load balancer. */
 async function closedShop({ platform = 'calico', client, verb = 'deny', policy }) {
@@ -181,7 +183,7 @@ test.each([
 
 test.each(['office', 'visitors'])('blocking any client keeps the allowed access of the %s', async (client) => {
   const shop = await closedShop({ client, policy: 'Local', verb: 'allow' })
-  const [, id] = /^allow (\w+) everyone/m.exec(shop.read('policies/shop/portolan-access.txt'))
+  const [, id] = /^allow (\w+) everyone/m.exec(expandLines(shop.read('policies/shop/portolan-access.txt')))
   expect(await shop.decide('--deny', id)).toBeUndefined()
   const results = shop.attempts.filter((attempt) => attempt.client.id === client).map(shop.access())
   expect([...new Set(results)]).toEqual([true])

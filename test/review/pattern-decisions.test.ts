@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { analyze } from '#query/analyze'
 import { parsePolicies } from '../support/plain-network-policy'
-import { closed, decisions, market, never, policyText, reporting, shop } from '../support/stated-cases'
+import { access, closed, decisions, market, never, policyText, reporting, shop } from '../support/stated-cases'
 import { statedCluster } from '../support/stated-cluster'
 
 const [anyone, ownTeam] = ['* -> payments/db:5432', 'payments/* -> payments/db:5432']
@@ -67,10 +67,10 @@ describe('--remove with a connection', () => {
 
   test('is refused if a wider pattern or rule has it', async () => {
     const { review, read, write } = await closed()
-    const before = read(decisions)
+    const before = read(access)
     await review('--allow', 'shop/web -> 10.30.0.0/24:22')
     expect((await review('--remove', 'shop/web -> 10.30.0.0/25:22')).err).toContain('remove that pattern instead')
-    write(decisions, before)
+    write(access, before)
     expect((await review('--remove', 'shop/web -> 10.30.0.0/25:22')).err).toContain('would also close')
   })
 })
@@ -108,7 +108,9 @@ describe('with a directory for each namespace', () => {
     expect(filesWith('* -> internet')).toEqual(['portolan-decisions.txt'])
     expect(filesWith(never)).toEqual(['dev/', 'payments/', ''].map((folder) => `${folder}portolan-decisions.txt`))
     expect(filesWith('-> nodes')).toEqual(['shop/portolan-decisions.txt'])
-    expect(filesWith('allow *')).toEqual(['portolan-decisions.txt'])
+    const repeating = ['dev/', 'payments/', 'shop/'].map((folder) => `${folder}portolan-access.txt`)
+    expect(filesWith('allow * -> 10.9.0.1:123 | by=inherited')).toEqual(repeating)
+    expect(filesWith('allow *').filter((file) => !repeating.includes(file))).toEqual(['portolan-access.txt'])
     await review('--remove', '* -> 10.9.0.1:123')
     expect(filesWith('allow *')).toEqual([])
   })

@@ -1,9 +1,11 @@
 /** A user who takes every proposal gets rules that outlast a move of their servers, and few connections that wait. */
+
 import { describe, expect, test } from 'vitest'
 import { type Call, deployment } from '../support/cluster-sketch'
 import { eks } from '../support/deny-cluster'
 import { openRecording } from '../support/recorded-cases'
 import { statedCluster } from '../support/stated-cluster'
+import { expandLines } from '../support/stored-lines'
 
 const proposalsOf = ({ questions }) =>
   questions.flatMap(({ choices }) => choices.find(({ isSuggested }) => isSuggested)?.args ?? [])
@@ -284,7 +286,7 @@ describe('an outside server', () => {
   test('within one range loses the internet by the id of its stored access', async () => {
     const cluster = statedCluster({ workloads, calls: inOneRange('shop/web') })
     await cluster.close(...proposalsOf(await cluster.review('--start', 'all')))
-    const [, id] = /^allow (\w+) .* -> internet/m.exec(cluster.read('policies/shop/portolan-access.txt'))
+    const [, id] = /^allow (\w+) .* -> internet/m.exec(expandLines(cluster.read('policies/shop/portolan-access.txt')))
     expect(await cluster.review('--deny', id)).toMatchObject({ status: 'ready', items: [] })
     expect(await cluster.evaluate('shop/deployment/web', '3.5.216.40:443')).toBe(1)
   })
@@ -338,7 +340,7 @@ describe('pods that more can join', () => {
   test('keep the ids of the groups of single namespaces', async () => {
     const { review, read } = openRecording('proposals/users', 'ml')
     const { status } = await review('--allow', '3fc42771', '--allow', '00ef0844', '--allow', 'usual')
-    expect([status, read('policies/portolan-decisions.txt').match(/^group team-/gm)?.length]).toEqual(['ready', 2])
+    expect([status, read('policies/portolan-access.txt').match(/^group team-/gm)?.length]).toEqual(['ready', 2])
   })
 
   test('get the warning about operators if a custom kind owns them', async () => {

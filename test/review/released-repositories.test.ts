@@ -75,7 +75,7 @@ test('a group of 0.10.0 outlasts the first write, and its members keep their acc
   const { root, review, reach } = open('0.10.0/disks', disks)
   expect(await review('--allow', 'storage/provisioner -> 10.50.0.0/24:443')).toMatchObject({ code: 0 })
   expect(readFileSync(join(root, 'storage/portolan-access.txt'), 'utf8')).toMatch(
-    / on 6800.*server_group="?storage\/app=disk/,
+    /^workload storage\/disk-1 .*group="?storage\/app=disk/m,
   )
   const { out } = await review()
   expect(out).toMatch(/^Group +storage\/app=disk/m)

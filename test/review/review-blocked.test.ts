@@ -1,10 +1,12 @@
 /** The days after the default deny: outages, their repair, and a cluster that is not what its files make it seem. */
+
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { open } from '../support/review-cases'
 import { runWords } from '../support/run-words'
+import { expandLines } from '../support/stored-lines'
 
 describe('a usual connection that a policy cut', () => {
   const id = '90ef53d7'
@@ -38,6 +40,7 @@ describe('a usual connection that a policy cut', () => {
     const { review, evaluate, root, flows, from } = open('outages/outage')
     expect((await review('--allow', id)).written).toEqual([
       join(root, 'portolan-access.txt'),
+      join(root, 'portolan-decisions.txt'),
       join(root, 'shop.cache-deployment.networkpolicy.yaml'),
     ])
     expect([await evaluate('shop/web', 'shop/cache:6379'), await evaluate('internet', 'shop/web:8080')]).toEqual([0, 0])
@@ -159,7 +162,9 @@ describe('the real programs that 0.7.0 closed', () => {
       expect([listed.length, await idsOf('-n', 'data'), await idsOf('-n', 'shop')]).toEqual([1, listed, listed])
       expect(await idsOf(...applied, '--deny', id)).toEqual([])
       for (const name of ['shop', 'data'])
-        expect(readFileSync(join(root, name, 'portolan-decisions.txt'), 'utf8')).toContain(`deny ${listed[0]}`)
+        expect(expandLines(readFileSync(join(root, name, 'portolan-access.txt'), 'utf8'))).toContain(
+          `deny ${listed[0]}`,
+        )
     },
   )
 })

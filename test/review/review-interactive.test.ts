@@ -1,4 +1,5 @@
 /** `policy review -i` with typed lines. test/package/interactive.test.ts runs it in a real terminal. */
+
 import {
   cpSync,
   existsSync,
@@ -16,6 +17,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { copyOfCase } from '../support/review-copy'
 import { runWords } from '../support/run-words'
 import { statedCluster } from '../support/stated-cluster'
+import { expandLines } from '../support/stored-lines'
 
 const record = ['-n', 'shop', '--flows', 'samples/review/flows.jsonl', '--from', 'samples/review/cluster.yaml']
 
@@ -72,7 +74,7 @@ test('q saves what was decided, and writes nothing without a decision', async ()
   expect((await type([directory, ...record], 's', 'q')).code).toBe(1)
   expect(existsSync(directory)).toBe(false)
   await type([directory, ...record], '1', 'q')
-  expect(readFileSync(join(directory, 'portolan-decisions.txt'), 'utf8')).toContain('deny febf6d34')
+  expect(expandLines(readFileSync(join(directory, 'portolan-access.txt'), 'utf8'))).toContain('deny febf6d34')
 })
 
 test('the usual connections can be decided one at a time', async () => {
@@ -135,7 +137,8 @@ test('a file that changes meanwhile loses no answer, and the next start continue
     code: 0,
     out: expect.stringContaining('3 decisions'),
   })
-  expect(readFileSync(decisions, 'utf8')).toMatch(/^# pulled.*deny febf6d34/s)
+  expect(readFileSync(decisions, 'utf8')).toContain('# pulled')
+  expect(expandLines(readFileSync(join(directory, 'portolan-access.txt'), 'utf8'))).toContain('deny febf6d34')
   expect((await type([directory, ...record])).out).not.toContain('An earlier review')
 })
 

@@ -45,15 +45,15 @@ test('no default output has the words of the implementation', async () => {
 
 describe('--reason', () => {
   const reasons = (): readonly string[] =>
-    readdirSync(path('shop'))
-      .filter((file) => file !== 'portolan-access.txt')
-      .flatMap((file) => readFileSync(path(`shop/${file}`), 'utf8').match(/^.*reason[=:].*$/gm) ?? [])
+    readdirSync(path('shop')).flatMap(
+      (file) => readFileSync(path(`shop/${file}`), 'utf8').match(/^.*reason[=:].*$/gm) ?? [],
+    )
 
   test('belongs to the decisions since the previous one, and not to usual beside an id', async () => {
     await print('--allow', 'usual', '--deny', upload, '--reason', 'upload', '--deny', theft, '--reason', 'theft')
     expect(reasons()).toEqual([
-      expect.stringMatching(new RegExp(`^deny ${upload} .*reason="upload"$`)),
-      expect.stringMatching(new RegExp(`^deny ${theft} .*reason="theft"$`)),
+      expect.stringMatching(/^deny shop\/web -> 203.*reason="upload"/),
+      expect.stringMatching(/^deny shop\/web -> shop\/db.*reason="theft"/),
     ])
   })
 
@@ -151,9 +151,12 @@ describe('the pull request', () => {
   test('names a new rule that nothing matches, in place of the verification', async () => {
     await print(...closing)
     cpSync(path('shop'), path('base'), { recursive: true })
-    const rule =
+    const ingress =
       'podSelector: {matchLabels: {app: db}}\ningress: [{from: [{podSelector: {matchLabels: {app: ops}}}], ports: [{port: 22}]}]'
-    writeFileSync(path('shop/ops.yaml'), policy('ops', rule, 'shop'))
+    const egress =
+      'podSelector: {matchLabels: {app: ops}}\negress: [{to: [{podSelector: {matchLabels: {app: db}}}], ports: [{port: 22}]}]'
+    writeFileSync(path('shop/from-ops.yaml'), policy('from-ops', ingress, 'shop'))
+    writeFileSync(path('shop/ops.yaml'), policy('ops', egress, 'shop'))
     const text = await summary('base')
     expect(text).toMatch(
       /^No record +pods with app=ops .* → shop\/db:22 is allowed, but was never recorded or declared/m,

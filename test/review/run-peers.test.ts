@@ -143,7 +143,7 @@ test('the rule that lasts for the private server of a pattern is for its future 
   const { items } = await review('--start', 'all', ...patternOfRuns)
   const { codes } = await review(...items.find(({ code }) => code === 'rule-fragile').choices[1].args)
   expect(codes).not.toContain('rule-fragile')
-  expect(read('policies/jobs/portolan-decisions.txt')).toContain('allow jobs/example.org/run=* -> 10.50.0.0/16:5432')
+  expect(read('policies/jobs/portolan-access.txt')).toContain('allow jobs/example.org/run=* -> 10.50.0.0/16:5432')
 })
 
 test.each([undefined, 'Deployment/vault'])(
@@ -193,7 +193,7 @@ test('the repair of a moved server is for the future pods of a pattern too', asy
   const [moved] = await itemsOfPods()
   expect(moved.code).toBe('server-moved')
   expect(await itemsOfPods('--allow', moved.id)).toEqual([])
-  expect(read('policies/jobs/portolan-decisions.txt')).toContain('allow jobs/example.org/run=* -> 10.50.9.9:5432')
+  expect(read('policies/jobs/portolan-access.txt')).toContain('allow jobs/example.org/run=* -> 10.50.9.9:5432')
 })
 
 test.each([

@@ -1,8 +1,10 @@
 /** The review of a short record of a cluster that was already running: open connections, cached names, and a second record. */
+
 import { readdirSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { type ClusterSketch, deployment, flowsOf, objectsOf } from '../support/cluster-sketch'
 import { statedCluster } from '../support/stated-cluster'
+import { expandLines } from '../support/stored-lines'
 
 const flat = (text: string): string => text.replace(/\s+/g, ' ')
 const workloads = ['shop/web', 'shop/api', 'shop/db']
@@ -34,7 +36,7 @@ describe('a declared name without flows, beside an unnamed address on its port',
     expect(offer).toMatchObject({ effect: { address: '198.51.100.20' }, isSuggested: true })
     const { items } = await review(...offer.args)
     expect(blocking(items).join()).not.toMatch(/pay\.example|198\.51/)
-    expect(read('policies/portolan-access.txt').match(/^allow .*?(?= \|)/gm)).toEqual([
+    expect(expandLines(read('policies/portolan-access.txt')).match(/^allow .*?(?= \|)/gm)).toEqual([
       expect.stringContaining('kube-dns on 53'),
       expect.stringContaining('198.51.100.20/32 on 443'),
     ])
@@ -53,7 +55,7 @@ describe('a declared name without flows, beside an unnamed address on its port',
       0,
       expect.stringContaining('pay.example.net:443 is declared, and was not recorded'),
     ])
-    expect(read('policies/portolan-access.txt')).toContain('198.51.100.20/32 on 443')
+    expect(read('policies/portolan-access.txt')).toContain('198.51.100.20:443')
     expect(read('policies/portolan-access.txt')).not.toMatch(/internet|0\.0\.0\.0/)
     expect(read('policies/portolan-decisions.txt')).not.toContain('is the server at')
     expect((await review()).code).toBe(0)

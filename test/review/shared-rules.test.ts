@@ -1,6 +1,8 @@
 /** Decisions about a connection whose rule also admits others. */
+
 import { expect, test } from 'vitest'
 import { call, choiceOf, db, reviewed, web } from '../simulation/small-shop'
+import { expandLines } from '../support/stored-lines'
 
 const fromDb = 'shop/db → shop/web:8080'
 
@@ -91,7 +93,7 @@ test('blocking an entrance leaves its allowed outside client, which its own id t
   await shop.decide(...choiceOf(shop, 'any client → shop/web:8080', 'allow').args)
   expect(await shop.decide('--deny', id)).toBeUndefined()
   expect(shop.attempts.every(shop.access())).toBe(true)
-  const [, other] = /^allow (\w+) \d/m.exec(shop.read('policies/shop/portolan-access.txt'))
+  const [, other] = /^allow (\w+) \d/m.exec(expandLines(shop.read('policies/shop/portolan-access.txt')))
   expect(await shop.decide('--deny', other)).toBeUndefined()
   expect(shop.attempts.filter(shop.access())).toEqual([])
 })

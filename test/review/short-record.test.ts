@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { decisions } from '../support/stated-cases'
+import { access } from '../support/stated-cases'
 import { statedCluster } from '../support/stated-cluster'
 
 const oneMinute = { workloads: ['shop/web', 'shop/api'], calls: [['shop/web', 'shop/api', 8080, [1]]] } as const
@@ -20,7 +20,7 @@ test('a connection of a record of one day is proposed to wait for its owner', as
   const asking = items.find(({ code }) => code === 'connection-denied').choices.at(-1)
   expect(asking).toMatchObject({ verb: 'ask', isSuggested: true })
   await review('-n', 'shop', ...asking.args)
-  expect(read(decisions)).toMatch(/^wait \w+ shop\/web → shop\/api:8080/m)
+  expect(read(access)).toMatch(/^wait shop\/web -> shop\/api:8080/m)
 })
 
 test('without a usual connection, the last question is about the default deny', async () => {

@@ -6,6 +6,7 @@ import type { Scenario } from '../simulation/scenario'
 import { defaultDenyOf } from '../simulation/session'
 import { call, choiceOf, db, everyDay, hosts, reviewed, web } from '../simulation/small-shop'
 import { daysBetween, type Host } from '../simulation/world'
+import { expandLines } from '../support/stored-lines'
 
 test.each([
   ['world', false],
@@ -146,7 +147,7 @@ test('the ports of an allowed range are no new traffic of a group once they recu
   })
   await shop.decide('--group', 'shop/app=pool')
   await finishReview(shop)
-  expect(shop.read('policies/shop/portolan-access.txt')).toContain('on 32768-60999')
+  expect(shop.read('policies/shop/portolan-access.txt')).toContain(':32768-60999')
   shop.pass(3)
   await shop.refresh()
   expect(shop.review.items.filter(({ code }) => code === 'connection-undecided')).toEqual([])
@@ -158,7 +159,7 @@ test('a wait can be answered if its decision is at the top, and its stored acces
   await shop.decide('--ask', id)
   renameSync(shop.path('policies/shop/portolan-decisions.txt'), shop.path('policies/portolan-decisions.txt'))
   expect(await shop.decide('--allow', id)).toBeUndefined()
-  expect(shop.read('policies/shop/portolan-access.txt')).toContain(`allow ${id}`)
+  expect(expandLines(shop.read('policies/shop/portolan-access.txt'))).toContain(`allow ${id}`)
 })
 
 test('the rule of a load balancer that admits a denied client can be removed, which is not suggested', async () => {

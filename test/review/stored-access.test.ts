@@ -1,10 +1,12 @@
 /** `portolan-access.txt`: what a write stores, and what the review does with rules that differ from it. */
+
 import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { accessCase, titlesOf } from '../support/access-cases'
 import type { ClusterSketch } from '../support/cluster-sketch'
 import { statedCluster } from '../support/stated-cluster'
+import { expandLines } from '../support/stored-lines'
 
 const sketch: ClusterSketch = {
   workloads: ['shop/web', 'shop/api', 'shop/db', 'shop/mail'],
@@ -30,21 +32,20 @@ async function closedShop(given = sketch) {
   return { ...cluster, review, edit, policies }
 }
 
-test('each allowed connection has one line with its selectors, its date and its reason', async () => {
+test('each allowed connection has one line with its date and its reason', async () => {
   const { read } = await closedShop()
   const lines = read(access)
     .replaceAll(/date=\d{4}-\d\d-\d\d/g, 'date=DATE')
-    .replaceAll(/ [\da-f]{8} /g, ' ID ')
-    .replaceAll(/ seen="[^"]*"/g, '')
     .match(/^\w.*/gm)
   const decided = String.raw`by=bulk date=DATE reason="first \"rollout\""`
   expect(lines).toEqual([
-    'format 2',
+    'format 3',
+    'platform | kind=NetworkPolicy dns=kube-system/k8s-app=kube-dns',
     'namespace shop',
-    'allow ID shop/* -> kube-system/k8s-app=kube-dns on 53,53/UDP | for="cluster DNS" by=platform only=egress',
-    `allow ID shop/app=api -> shop/app=db on 5432 | for="shop/api → shop/db:5432" ${decided} client=Deployment/api server=Deployment/db`,
-    `allow ID shop/app=mail -> shop/app=api on 8080 | for="shop/mail → shop/api:8080" ${decided} client=Deployment/mail server=Deployment/api`,
-    `allow ID shop/app=web -> shop/app=api on 8080 | for="shop/web → shop/api:8080" ${decided} client=Deployment/web server=Deployment/api`,
+    `allow shop/api -> shop/db:5432 | ${decided}`,
+    `allow shop/mail -> shop/api:8080 | ${decided}`,
+    `allow shop/web -> shop/api:8080 | ${decided}`,
+    ...['api', 'db', 'mail', 'web'].map((name) => `workload shop/${name} Deployment app=${name}`),
   ])
 })
 
@@ -55,7 +56,7 @@ test('a command that decides nothing writes nothing, and the first write adopts 
   expect(existsSync(path(access))).toBe(false)
   const policy = read('shop.db-deployment.networkpolicy.yaml')
   await review('--deny', 'shop/db -> internet')
-  expect(read('portolan-access.txt')).toMatch(/^wait 7197ffa5 shop\/app=web -> shop\/app=db on 5432 .* owner="front"/m)
+  expect(read('portolan-access.txt')).toMatch(/^wait shop\/web -> shop\/db:5432 .* owner=front/m)
   expect(read('shop.db-deployment.networkpolicy.yaml')).toBe(policy)
   expect(titlesOf(await review(), 'rule-exceeds')).toEqual([])
 })
@@ -67,7 +68,7 @@ test('the stored access is updated where it is, also if its namespace now decide
     renameSync(path(`policies/${name}`), path(`policies/shop/${name}`))
   await review('--allow', 'shop/web -> shop/mail:25')
   expect(readdirSync(path('policies'))).toEqual(['portolan-decisions.txt', 'shop'])
-  expect(read('policies/shop/portolan-access.txt')).toContain('shop/app=web -> shop/app=mail on 25')
+  expect(read('policies/shop/portolan-access.txt')).toContain('shop/web -> shop/mail:25')
 })
 
 describe('a rule that a person widens', () => {
@@ -81,7 +82,7 @@ describe('a rule that a person widens', () => {
     const { code, items } = await review()
     expect([code, items.map(({ title }) => title)]).toEqual([0, ['*/app=api -> shop/app=db on 5432']])
     expect((await review('--allow', items[0].id)).items).toEqual([])
-    expect(read(access)).toMatch(/ \*\/app=api -> shop\/app=db on 5432 .*by=accepted/)
+    expect(read(access)).toMatch(/ \*\/app=api -> shop\/app=db:5432 .*by=accepted/)
     expect((await review()).items).toEqual([])
   })
 
@@ -115,14 +116,14 @@ test('a pattern and a group can be undone after a formatter has dropped the comm
 
 test('a connection that one branch allows and another denies is named after their merge', async () => {
   const { review, read, write, evaluate } = await closedShop()
-  const [line, id] = /^allow (\w+) shop\/app=mail -> .*\n/m.exec(read(access)) ?? []
+  const [line] = /^allow shop\/mail -> .*\n/m.exec(read(access))
+  const [, id] = /^allow (\w+) shop\/app=mail/m.exec(expandLines(read(access)))
   expect(JSON.stringify(await review('--deny', id))).not.toContain('review.opposite-answers')
   write(access, read(access) + line)
   expect((await review()).findings).toContainEqual(
-    expect.objectContaining({ code: 'review.opposite-answers', hint: expect.stringContaining(`allow ${id}`) }),
+    expect.objectContaining({ code: 'review.opposite-answers', hint: expect.stringContaining('portolan-access.txt') }),
   )
-  const decisions = 'policies/portolan-decisions.txt'
-  write(decisions, read(decisions).replace(/^deny .*\n/m, ''))
+  write(access, read(access).replace(/^deny .*\n/m, ''))
   expect(JSON.stringify(await review('--allow', id))).not.toContain('review.opposite-answers')
   expect(await evaluate('shop/deploy/mail', 'shop/deploy/api:8080')).toBe(0)
 })
@@ -137,7 +138,7 @@ test('the denial of a waiting name keeps its addresses after its flows have left
   await review('--ask', id)
   record(sketch)
   await review('--deny', id)
-  expect(read('policies/portolan-decisions.txt')).toMatch(/^deny .* files.example.net:443 \(at 198.41.0.4\)/m)
+  expect(read(access)).toMatch(/^deny shop\/web -> 198.41.0.4 or files.example.net:443/m)
 })
 
 test('--allow usual skips a call that was denied while its Service was not in the input', async () => {
@@ -198,12 +199,12 @@ test('the decisions of two branches about different clients merge', async () => 
   await review('--allow', 'shop/web -> 10.30.0.6:443')
   const files = ['policies', 'base', 'other'].map((side) => path(`${side}/portolan-access.txt`))
   expect(spawnSync('git', ['merge-file', ...files]).status).toBe(0)
-  expect(read(access).match(/by=pattern/g)).toHaveLength(2)
+  expect(read(access).match(/^allow .* -> 10\.30\.0\./gm)).toHaveLength(2)
 })
 
 test.each([
-  ['a newer format', (text) => text.replace('format 2', 'format 3'), /has format 3, .* upgrade Portolan/],
-  ['an unknown line', (text) => `${text}permit everything\n`, /portolan-access.txt:\d+: expected "allow ID/],
+  ['a newer format', (text) => text.replace('format 3', 'format 4'), /has format 4, .* upgrade Portolan/],
+  ['an unknown line', (text) => `${text}permit everything\n`, /portolan-access.txt:\d+: expected allow, deny or wait/],
   ['a merge conflict', (text) => `${text}<<<<<<< HEAD\n`, /merge conflict; keep the lines of both sides/],
 ])('a file with %s is refused, and stays as it is', async (_, change, message) => {
   const { review, edit, read } = await closedShop()
@@ -226,7 +227,7 @@ describe('--remove with a pattern', () => {
       .flatMap(({ choices }) => choices)
       .find(({ effect }) => effect.kind === 'allow-internet')
     await review(...offer.args)
-    expect(read(access)).toContain('shop/app=api -> internet on 443')
+    expect(read(access)).toContain('shop/api -> internet:443')
     expect((await review('--remove', 'shop/api -> internet:443')).err).toBe('')
     expect([access, ...policies()].map(read).join()).not.toMatch(/cidr|-> internet/)
   })
@@ -244,7 +245,7 @@ test('access for the pods of any namespace keeps its decision in the file of eac
   const cluster = statedCluster({ ...sketch, workloads: [...sketch.workloads, 'lab/tool'] })
   await cluster.close()
   expect((await cluster.review('--allow', 'lab/tool -> */*:9102')).err).toBe('')
-  expect(cluster.read('policies/shop/portolan-access.txt').match(/ on 9102 .*/g)).toEqual([
-    expect.stringContaining('by=pattern'),
+  expect(cluster.read('policies/shop/portolan-access.txt').match(/:9102 .*/g)).toEqual([
+    expect.stringContaining('by=inherited'),
   ])
 })

@@ -51,7 +51,7 @@ describe('--allow tested', () => {
     const { items } = await review(...withTests)
     const entrance = items.find(({ title }) => title.endsWith('→ edge/proxy:8080') && /clients?/.test(title))
     await review(...withTests, '--deny', entrance.id, '--allow', 'tested')
-    expect(readFileSync(path('policies/edge/portolan-decisions.txt'), 'utf8')).toMatch(/^deny .*edge\/proxy:8080/m)
+    expect(readFileSync(path('policies/edge/portolan-access.txt'), 'utf8')).toMatch(/^deny .*edge\/proxy:8080/m)
   })
 
   test('accepts a short record of any length', async () => {

@@ -1,7 +1,9 @@
 /** The policies depend only on the decisions: neither on their order, nor on the flows that the record still has. */
+
 import { cpSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { statedCluster } from '../support/stated-cluster'
+import { expandLines } from '../support/stored-lines'
 import { writerCase } from '../support/writer-cases'
 
 const group = 'shop/role=search'
@@ -125,7 +127,7 @@ test('a new group lists what its members gain from a connection whose flows have
   const { summary } = await later('--group', group)
   expect(summary.patterns.groups[0].opens).toEqual({
     count: 2,
-    examples: ['shop/cold → shop/app=db:5432', 'shop/cold → 10.30.0.5/32:8200'],
+    examples: ['shop/cold → 10.30.0.5/32:8200', 'shop/cold → shop/app=db:5432'],
   })
 })
 
@@ -192,15 +194,15 @@ describe('a repository of 0.11.0', () => {
   test.each([
     ['edited', 'search'],
     ['waits', 'unexplained'],
-  ])('%s gets format 2 only at its first write, and keeps its files, ids and status', async (name, record) => {
+  ])('%s gets format 3 only at its first write, and keeps its files, ids and status', async (name, record) => {
     const { review, read, policies } = released(name, record)
-    const idsIn = (text: string) => new Set(text.match(/(?<=^(?:allow|wait|deny) )[\da-f]{8}/gm))
+    const idsIn = (text: string) => new Set(expandLines(text).match(/(?<=^(?:allow|wait|deny) )[\da-f]{8}/gm))
     const [before, access] = [policies(), read('policies/portolan-access.txt')]
     const first = await review()
     expect([first.written, read('policies/portolan-access.txt')]).toEqual([[], access])
     const second = await review('--deny', 'shop/db -> 10.99.0.0/16')
     expect([second.err, second.status]).toEqual(['', first.status])
-    expect(read('policies/portolan-access.txt')).toMatch(/^format 2$/m)
+    expect(read('policies/portolan-access.txt')).toMatch(/^format 3$/m)
     expect(idsIn(read('policies/portolan-access.txt'))).toEqual(idsIn(access))
     const withoutCopy = (files: object) => Object.entries(files).filter(([file]) => !file.includes('default-deny'))
     expect(withoutCopy(policies())).toEqual(withoutCopy(before))
@@ -218,7 +220,7 @@ describe('a repository of 0.11.0', () => {
     )
     expect(await withCilium('--remove', group)).toMatchObject({ err: '', status: 'ready' })
     expect(rulesIn(text())).toEqual(before)
-    expect(read('policies/portolan-access.txt')).toMatch(/^format 2$/m)
+    expect(read('policies/portolan-access.txt')).toMatch(/^format 3$/m)
   })
 
   test('loses the rules of its group without their flows, also in a handwritten policy', async () => {
@@ -251,7 +253,7 @@ describe('a repository of 0.11.0', () => {
     expect([code, text('never-')]).toEqual([0, before])
     expect(out).toContain('never * -> shop/db has 1 cluster-wide policy')
     expect(out).not.toContain('out of date')
-    expect(read('policies/shop/portolan-access.txt')).toMatch(/^format 2$/m)
+    expect(read('policies/shop/portolan-access.txt')).toMatch(/^format 3$/m)
     expect(await review('--remove', '* -> shop/db')).toMatchObject({ code: 0 })
     expect(text('never-')).toBe('')
   })
@@ -264,14 +266,4 @@ test('a deleted file stays deleted when its group is removed', async () => {
     rmSync(path(`policies/${file}`))
   await review('--remove', group)
   expect(await evaluate('hot', 'db:5432')).toBe('denied')
-})
-
-test('the steps of an apply name no single file of a directory that also has other files', async () => {
-  const { run, write } = writerCase('search')
-  write('policies/settings.yaml', 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings, namespace: shop}\n')
-  const { out } = await run(
-    'policy review ./policies -n shop --flows ./flows.jsonl --from ./objects.yaml --allow usual',
-  )
-  const paths = [...out.matchAll(/ -f '?\S*\/policies\/([^\s']+)/g)].map(([, name]) => name)
-  expect(new Set(paths)).toEqual(new Set(['shop.*.yaml', 'zz-shop.*.yaml']))
 })

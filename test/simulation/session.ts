@@ -93,7 +93,7 @@ export class Session {
 
   editDecisions(edit: (text: string) => string): void {
     for (const { name, text } of this.files())
-      if (name.endsWith('decisions.txt')) this.write(`policies/${name}`, edit(text))
+      if (/portolan-(?:decisions|access)\.txt$/.test(name)) this.write(`policies/${name}`, edit(text))
   }
 
   policies(directory = 'policies'): Policy[] {

@@ -1,9 +1,11 @@
 /** The inputs of test/review-files/access, whose policies release 0.10.0 wrote. Each test gets its own copy. */
+
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { runWords } from './run-words'
+import { withoutConversion } from './stored-lines'
 
 const cases = join(import.meta.dirname, '../review-files/access')
 
@@ -25,7 +27,7 @@ export function accessCase(name: string, { record = name, directory = 'policies'
     runWords([...command(from), '--flows', join(cases, from, 'flows.jsonl'), ...words])
   const reviewWith = async (from: string, ...words: string[]) => {
     const { code, out, err } = await printWith(from, '-o', 'json', ...words)
-    return { items: [], ...JSON.parse(out || '{}'), code, err }
+    return { items: [], ...JSON.parse(out || '{}'), code, err: withoutConversion(err) }
   }
   const read = (file: string): string => readFileSync(path(`${directory}/${file}`), 'utf8')
   return {
@@ -36,7 +38,10 @@ export function accessCase(name: string, { record = name, directory = 'policies'
       writeFileSync(path(`${directory}/${file}`), change(read(file))),
     print: (...words: string[]) => printWith(record, ...words),
     review: (...words: string[]) => reviewWith(record, ...words),
-    withoutRecord: (...words: string[]) => runWords([...command(record), ...words]),
+    async withoutRecord(...words: string[]) {
+      const result = await runWords([...command(record), ...words])
+      return { ...result, err: withoutConversion(result.err) }
+    },
     /** Whether the files allow any connection of a pattern. */
     async reaches(pattern: string, from = record): Promise<boolean> {
       const { out, err } = await runWords([

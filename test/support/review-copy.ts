@@ -1,9 +1,11 @@
 /** Runs commands in a copy of a directory of test/review-files. */
+
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { runWords } from './run-words'
+import { withoutConversion } from './stored-lines'
 
 export function copyOfCase(name: string, directory = 'test/review-files/decisions') {
   const root = mkdtempSync(join(tmpdir(), 'portolan-decisions-'))
@@ -34,7 +36,13 @@ export function copyOfCase(name: string, directory = 'test/review-files/decision
       const { code, out, err } = await run(`policy review ${command} -o json`, ...more)
       const result = JSON.parse(out || '{}')
       const items = (result.namespaces ?? [result]).flatMap((one) => one.items ?? [])
-      return { ...result, code, err, items, titles: items.map(({ kind, title }) => `${kind} ${title}`) }
+      return {
+        ...result,
+        code,
+        err: withoutConversion(err),
+        items,
+        titles: items.map(({ kind, title }) => `${kind} ${title}`),
+      }
     },
   }
 }

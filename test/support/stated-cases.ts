@@ -14,6 +14,7 @@ export const market: ClusterSketch = {
 
 export const never = 'dev/* -> payments/*'
 export const decisions = 'policies/portolan-decisions.txt'
+export const access = decisions.replace('decisions.txt', 'access.txt')
 
 /** Both ends of a rule from `dev` to the database. */
 export function reporting(clients = '{}'): string {

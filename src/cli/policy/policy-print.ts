@@ -71,6 +71,13 @@ async function runPrint(io: Io, directory: string, flags: PrintFlags): Promise<E
     io.err(`note: the policies of ${escapeControlCharacters(joinWithLimit(leftOut, 5))} are not printed\n`)
   rejectEmpty(directory, policies, wanted)
 
+  const { findUncompiled } = await import('./find-uncompiled')
+  const uncompiled = findUncompiled(entry, wanted, directory)
+  if (uncompiled !== undefined) {
+    io.err(uncompiled)
+    return 1
+  }
+
   const denies = defaultDeniesAmong(policies)
   if (trial !== undefined)
     return printTrials(io, [], { ...clusterFlags, for: trial, output: 'text' }, (context) =>

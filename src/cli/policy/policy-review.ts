@@ -1,12 +1,15 @@
 /** `portolan policy review`: takes namespaces to default deny by editing the policy files in a directory. */
 
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
+import { dirname, join } from '#system/paths'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { badArgument, Failure } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
 import { accessFile } from '#policies/access/access-line'
+import { accessFormat } from '#policies/store/access-file'
 import { decisionsFile } from '#policies/store/decisions'
 import { choicesOf, type GivenDecision } from '#query/review/given-decisions'
+import { isFile } from '#sources/optional-files'
 import { PolicyConflict } from '#sources/policies/find-conflicts'
 import { parseBrokerUrl } from '../broker/broker-address'
 import { discoverBroker, printBrokerOption } from '../broker/discover-broker'
@@ -138,7 +141,7 @@ export async function runReview(
       : {
           directory,
           store: await openPolicies(directory, reading, namespace).catch((error) =>
-            Promise.reject(withRepair(error, command)),
+            Promise.reject(withRepair(error, command, directory)),
           ),
         }
   const { reviewDirectory } = await import('./review-directory')
@@ -160,18 +163,26 @@ export async function runReview(
 }
 
 /** Adds the command that repairs a merge conflict in Portolan's policies. Any other error stays as it is. */
-function withRepair(error: unknown, command: string): unknown {
+function withRepair(error: unknown, command: string, directory: string): unknown {
   if (!(error instanceof PolicyConflict)) return error
   const each = (print: (path: string) => string): string => error.paths.map(print).join('')
-  const repair = `git checkout --ours --${each((path) => shellCommand` ${path}`)} && ${command}${each((path) => shellCommand` --reprint ${path}`)}`
+  const printAnew = error.paths.every(hasPresentLines)
+    ? shellCommand`portolan policy compile ${directory}`
+    : command + each((path) => shellCommand` --reprint ${path}`)
   return new Failure(
     error.code,
     [
       error.message,
       `Keep the lines of both sides in ${decisionsFile} and ${accessFile}, except those that a side has deleted. This then prints the policies anew, unless a person has edited them:`,
-      `  ${repair}`,
+      `  git checkout --ours --${each((path) => shellCommand` ${path}`)} && ${printAnew}`,
     ].join('\n'),
   )
+}
+
+/** True if the access file beside a policy has the format from which `policy compile` prints it. */
+function hasPresentLines(policy: string): boolean {
+  const path = join(dirname(policy), accessFile)
+  return isFile(path) && new RegExp(`^format ${accessFormat}\\b`, 'm').test(readFileSync(path, 'utf8'))
 }
 
 function chartOptions({ charts, download, values = [] }: ReviewFlags): string {

@@ -4,6 +4,9 @@ import type { AddCommand } from '../command'
 const subcommands: Readonly<Record<string, () => Promise<AddCommand>>> = {
   review: async () => (await import('./policy-review')).addPolicyReview,
   print: async () => (await import('./policy-print')).addPolicyPrint,
+  allow: async () => (await import('./policy-lines')).addPolicyAllow,
+  block: async () => (await import('./policy-lines')).addPolicyBlock,
+  compile: async () => (await import('./policy-lines')).addPolicyCompile,
   verify: async () => (await import('./policy-verify')).addPolicyVerify,
   trial: async () => (await import('./policy-trial')).addPolicyTrial,
   isolate: async () => (await import('./policy-isolate')).addPolicyIsolate,

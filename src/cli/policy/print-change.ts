@@ -31,6 +31,7 @@ export function printChange(
       status: review.status,
       blocks: layOutChange(review, {
         ...layout,
+        directory,
         isWide: output === 'wide',
         isBrief: output === 'text',
         isPullRequest: output === 'markdown',

@@ -2,14 +2,17 @@
 
 import type { Finding } from '#base/finding'
 import type { Context } from '#diagnosis/context/context'
+import { reviewFinding } from '#policies/findings/review-findings'
 import { usualId } from '#policies/review/questions/question'
 import { type ClusterReview, queryReviewer } from '#policies/review/review-cluster'
-import { appliedInput } from '#policies/store/workspace'
+import { appliedInput, convertedPathsOf } from '#policies/store/workspace'
+import { wordConversion } from '#policies/words/lay-out-lines'
 import { writeTerminal } from '#policies/words/write-terminal'
 import type { Decide, Reviews } from '#query/inbox/prove-session'
 import { choicesOf, type GivenDecision, printDecisionFlags } from '#query/review/given-decisions'
 import { inputFindings } from '#query/review/review-files'
 import { checkClosedNamespaces } from '#sources/policies/absent-namespaces'
+import { guardsOnlyDecisions } from '#sources/policies/code-owners'
 import { openOtherCluster } from '#sources/policies/open-other-cluster'
 import type { PolicyStore } from '#sources/policies/open-policies'
 import { rejectOtherRecord } from '#sources/policies/reject-other-record'
@@ -47,7 +50,8 @@ export async function reviewDirectory(
   if (interaction !== undefined) answers?.change([], interaction.settled)
   if (review.isCluster && given.length > 0 && review.paths.size === 0)
     io.err(`no file was changed, because ${whyUnchanged(review, given)}\n`)
-  return printReview(io, review, { ...setting, cluster: context.cluster, findings })
+  const ofWrite = store === undefined ? [] : conversionFindings(store, review)
+  return printReview(io, review, { ...setting, cluster: context.cluster, findings: [...findings, ...ofWrite] })
 }
 
 /**
@@ -134,4 +138,15 @@ function whyUnchanged({ outcome, unusedRemoval }: ClusterReview, given: readonly
     return 'no usual connection lacks a rule; one that is new, rare or not recorded yet needs its id'
   if (settled.length === 0) return 'the started namespaces had nothing to decide; --start closes another'
   return `the files already allow ${settled.map(({ id }) => id).join(' and ')}; if the cluster blocks that, apply the files`
+}
+
+/** A release before 0.13.0 stops at the present format, so the user must know before the merge. */
+function conversionFindings(store: PolicyStore, { workspace, paths }: ClusterReview): readonly Finding[] {
+  if (paths.size === 0) return []
+  const given = new Map([...workspace.keys()].map((name) => [name, store.filesOf(name)]))
+  const converted = convertedPathsOf(given, workspace)
+  if (converted.length === 0) return []
+  return wordConversion(converted, guardsOnlyDecisions(store.repository.root)).map((message) =>
+    reviewFinding('review.format-converted', { message }),
+  )
 }

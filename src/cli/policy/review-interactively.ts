@@ -2,7 +2,7 @@
 
 import { printLabeledField } from '#base/terminal'
 import { withoutEqual } from '#base/without-equal'
-import { joinPaths } from '#policies/plans/edit-workspace'
+import { joinPaths } from '#policies/reconcile/edit-workspace'
 import { isAboutNewTraffic, itemsOf, type Question, usualId } from '#policies/review/questions/question'
 import { questionOfItem, withoutItems } from '#policies/review/questions/split-question'
 import type { ClusterReview } from '#policies/review/review-cluster'

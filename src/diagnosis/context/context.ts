@@ -25,8 +25,10 @@ export type QueryOptions = EnvironmentOverrides & {
   readonly ignoreUnsupported?: boolean | undefined
   /** The findings that the `.portolan.yaml` of the input suppresses, in the form of `--ignore`. */
   readonly suppressed?: readonly string[] | undefined
-  /** The files portolan-decisions.txt of the input. No query offers a rule for a connection that they forbid. */
-  readonly decisionFiles?: readonly { readonly path: string; readonly text: string }[] | undefined
+  /** The two text files of each directory in the input. No query offers a rule for a connection that they forbid. */
+  readonly decisionFiles?:
+    | readonly { readonly path: string; readonly text: string | undefined; readonly access?: string | undefined }[]
+    | undefined
   /** By default, a Service exported from a cluster uses its real slices and any other uses computed ones. */
   readonly slices?: SliceMode | undefined
   /** Evaluate Calico's staged policies as if they were enforced. */

@@ -1,6 +1,8 @@
 /** One line of `portolan-access.txt`: a decision, with the access that it is about. */
 
+import { memoize } from '#base/memoize'
 import { type Access, type AccessEnd, type AccessSet, accessIn, namespaceOfEnd } from './access'
+import { printAccessEnd, printAccessEnds } from './access-text'
 import { isOneAddress } from './index-access'
 
 export const accessFile = 'portolan-access.txt'
@@ -10,7 +12,8 @@ export const accessVerbs = ['allow', 'wait', 'deny'] as const
 /**
  * How access was decided.
  * - `id`, `bulk`: by the id of its item, or by `usual` or `all`.
- * - `pattern`, `baseline`: it counts only while the decisions file has that line. A denial with `pattern` has a whole set.
+ * - `pattern`: a person has stated it. A denial with `pattern` has a whole set.
+ * - `baseline`: every pod has it, for a peer that most namespaces share.
  * - `answer`: it was allowed after it had waited for its owner.
  * - `platform`: every pod needs it, such as cluster DNS.
  * - `accepted`: a person wrote its rule, and accepted the item of that rule.
@@ -60,9 +63,18 @@ export type LineFacts = {
   readonly groups?: readonly AccessEnd[] | undefined
   /** Another workload had the same labels, so its selectors do not identify its workloads. */
   readonly hasSharedLabels?: boolean | undefined
+  /**
+   * The connections that a denial, a wait or a baseline is about, as the copy of the decisions prints them.
+   * A line without them only repeats a decision that is stored elsewhere, or that has been undone.
+   */
+  readonly subjects?: readonly string[] | undefined
+  /** Set for a rule that a person has added to one of Portolan's policies, and that nobody has accepted. */
+  readonly isUnaccepted?: boolean | undefined
+  /** Its file and line. */
+  readonly place?: string | undefined
 }
 
-/** One decision. In format 2, its selectors are exactly those of its rules without any group. */
+/** One decision. Its selectors are exactly those of its rules without any group. */
 export type AccessLine = AccessSet & LineFacts
 
 export type StoredAccess = {
@@ -135,3 +147,14 @@ export function hasSingleConnection({ clients, servers, ports }: AccessSet): boo
 export function canBeWidened({ by, title, host }: LineFacts): boolean {
   return title !== undefined && host === undefined && !['pattern', 'baseline', 'platform', 'accepted'].includes(by)
 }
+
+/** Returns a text that is equal for the lines that differ only in their access, their evidence and their place. */
+export const keyOfFacts = memoize((facts: LineFacts): string => {
+  const { id, waitId = id, workloads, memberOf, groups = [] } = facts
+  return JSON.stringify([
+    [facts.verb, id, facts.title, facts.by, facts.date, facts.reason, waitId, facts.owner, facts.answeredBy],
+    accessSides.map((side) => [workloads?.[side], memberOf?.[side] && printAccessEnd(memberOf[side])]),
+    [facts.scope, facts.lookups, facts.host, facts.subjects, printAccessEnds(groups)],
+    [facts.lacksMember, facts.hasNoRule, facts.hasSharedLabels, facts.isUnaccepted].map(Boolean),
+  ])
+})

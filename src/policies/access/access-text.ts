@@ -80,19 +80,12 @@ function printPort(port: AccessPort): string {
   return port.protocol === 'TCP' ? text : `${text}/${port.protocol}`
 }
 
-/** Reads the text of `printAccessSet`. It returns undefined if any part has a mistake. */
-export function parseAccessSet(text: string): AccessSet | undefined {
-  const [ends = '', ofPorts = '', ...afterPorts] = text.trim().replaceAll(/\s+/g, ' ').split(' on ')
-  const [ofClients = '', ofServers = '', ...afterServers] = ends.split(' -> ')
-  if (afterPorts.length + afterServers.length > 0) return undefined
-  const clients = parseAccessEnds(ofClients)
-  const servers = parseAccessEnds(ofServers)
-  const ports = parseAll(ofPorts.split(','), parseAccessPort)
-  return clients && servers && ports && { clients, servers, ports }
-}
-
 export function parseAccessEnds(text: string): readonly AccessEnd[] | undefined {
   return parseAll(text.split(' or '), parseEnd)
+}
+
+export function parseAccessPorts(text: string): readonly AccessPort[] | undefined {
+  return parseAll(text.split(','), parseAccessPort)
 }
 
 function parseAll<Value>(
@@ -148,4 +141,15 @@ export function printablePartOf<Given extends AccessSet>(set: Given): Given | un
   const [clients, servers] = [set.clients.filter(isPrintable), set.servers.filter(isPrintable)]
   const ports = set.ports.filter((port) => parseAccessPort(printPort(port)) !== undefined)
   return [clients, servers, ports].some(({ length }) => length === 0) ? undefined : { ...set, clients, servers, ports }
+}
+
+/** Reads the text of `printAccessSet`. It returns undefined if any part has a mistake. */
+export function parseAccessSet(text: string): AccessSet | undefined {
+  const [ends = '', ofPorts = '', ...afterPorts] = text.trim().replaceAll(/\s+/g, ' ').split(' on ')
+  const [ofClients = '', ofServers = '', ...afterServers] = ends.split(' -> ')
+  if (afterPorts.length + afterServers.length > 0) return undefined
+  const clients = parseAccessEnds(ofClients)
+  const servers = parseAccessEnds(ofServers)
+  const ports = parseAccessPorts(ofPorts)
+  return clients && servers && ports && { clients, servers, ports }
 }

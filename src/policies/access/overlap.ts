@@ -57,7 +57,7 @@ function portsMayOverlap(first: AccessPort, second: AccessPort): boolean {
   return first.protocol === second.protocol && first.from <= second.to && second.from <= first.to
 }
 
-function endsMayOverlap(first: AccessEnd, second: AccessEnd): boolean {
+export function endsMayOverlap(first: AccessEnd, second: AccessEnd): boolean {
   if (first.kind === 'pods' && second.kind === 'pods')
     return !(['namespaces', 'pods'] as const).some((field) =>
       requirementsOf(second[field]).some((requirement) =>

@@ -7,12 +7,13 @@ import { hopsOfPair } from '#network/policy/audit/explain-pair'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { decideHop } from '#network/policy/evaluate/evaluate-direction'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { ownersWithTitle } from '#policies/decisions/older-titles'
+import { ownersWithTitle } from '#policies/decisions/owners-by-title'
 import { workloadEnd } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Judging } from '#policies/standing/judging'
 import type { DecidedConnection } from '#policies/store/decisions'
-import { itemId } from '#policies/store/item-id'
+import { everyPod } from '#policies/store/end-titles'
+import { idOfBaselineKey } from '#policies/store/item-id'
 import type { ClusterAssessment } from './assess-cluster'
 
 /** `direction` is that of the namespaces' pods, so it is `ingress` for a peer that scrapes them. */
@@ -21,10 +22,8 @@ export type Baseline = Pick<EndpointPair, 'protocol' | 'port'> & {
   readonly peer: PodOwner
 }
 
-const everyPod = 'every pod'
-
 export function idOfBaseline({ direction, peer, port, protocol }: Baseline): string {
-  return itemId('fragile', '', `baseline ${direction} ${peer.key} ${port}/${protocol}`)
+  return idOfBaselineKey(direction, peer.key, `${port}/${protocol}`)
 }
 
 export function connectionOfBaseline({ direction, peer, port, protocol }: Baseline): DecidedConnection {

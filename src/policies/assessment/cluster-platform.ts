@@ -6,13 +6,17 @@ import { familyOf } from '#base/ip'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { ciliumSettingsOf } from '#network/cilium/policy/options'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import type { Cluster } from '#objects/model/cluster'
 import { ownRangesOf } from '#policies/rules/own-ranges'
+import { parseAccessOf } from '#policies/store/decision-store'
+import type { PlatformLine } from '#policies/store/lines/platform-line'
 import type { PolicyPlatform } from '#policies/store/platform'
+import { accessFileOf } from '#policies/store/workspace'
 import type { Assessed } from './namespace-view'
 
 type PlatformSource = Pick<Assessed, 'context' | 'inventory' | 'policyIndex'>
 
-export function platformOfCluster(cluster: PlatformSource): PolicyPlatform {
+function platformOfCluster(cluster: PlatformSource): PolicyPlatform {
   return getOrAdd(knownPlatforms, cluster.policyIndex, () => {
     const { hasEntities, view } = cluster.policyIndex.semantics
     const { hasCiliumPolicies, namePolicyKind } = policySupportOf(cluster.context)
@@ -32,4 +36,41 @@ function familiesOf({ context, inventory }: PlatformSource): readonly Family[] {
   const ofPods = inventory.index.pods.flatMap(({ addresses }) => addresses.map(familyOf))
   const families = new Set([...ofPods, family ?? (ofPods.length === 0 ? 'ipv4' : undefined)])
   return [...families].filter((one) => one !== undefined)
+}
+
+/** True if the input has objects of a running cluster, and not only manifests. */
+export function isRunningCluster({ context: { cluster } }: Pick<Assessed, 'context'>): boolean {
+  return (
+    hasNodes(cluster) ||
+    [...cluster.pods.values()].some(({ meta, podIPs }) => podIPs.length > 0 && !meta.assumed.includes('*'))
+  )
+}
+
+/** True if the input shows enough of a cluster to replace its stored platform. An export of one namespace does not. */
+export function showsPlatform(view: Pick<Assessed, 'context'>): boolean {
+  const { cluster, environment } = view.context
+  return hasNodes(cluster) || (environment.policyEngine.source !== 'default' && isRunningCluster(view))
+}
+
+function hasNodes({ nodes }: Cluster): boolean {
+  return [...nodes.values()].some(({ meta }) => !meta.assumed.includes('*'))
+}
+
+/** Returns the platform that a command has stored after it read the cluster. */
+export function storedPlatformOf({
+  workspace,
+  namespace,
+}: Pick<Assessed, 'namespace' | 'workspace'>): PlatformLine | undefined {
+  const file = accessFileOf(workspace, namespace)
+  const platform = file && parseAccessOf(file).context.platform
+  return platform?.isAssumed ? undefined : platform
+}
+
+/** Returns the platform for the rules of a namespace. Manifests show less of it than its access file has stored. */
+export function platformOfView(view: PlatformSource & Pick<Assessed, 'namespace' | 'workspace'>): PolicyPlatform {
+  const present = platformOfCluster(view)
+  const stored = showsPlatform(view) ? undefined : storedPlatformOf(view)
+  if (stored === undefined) return present
+  const { families, lacksIpv6, sharesExcepts, seesClusterIps, ownRanges } = stored
+  return { ...present, families, lacksIpv6, sharesExcepts, seesClusterIps, ownRanges }
 }

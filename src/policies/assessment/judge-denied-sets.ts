@@ -3,7 +3,7 @@
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import { denialsOf } from '#policies/decisions/decided-needs'
-import { isSet, patternOfSet } from '#policies/decisions/denied-sets'
+import { patternOfSet } from '#policies/decisions/denied-sets'
 import { sparedBy } from '#policies/decisions/spared-sets'
 import type { Deciding } from '#policies/decisions/stored-ends'
 import type { Need } from '#policies/needs/need'
@@ -14,6 +14,7 @@ import type { Population, PopulationSources } from '#policies/reach/population'
 import { populationOf } from '#policies/reach/population'
 import type { ReachQuestion } from '#policies/reach/question'
 import type { Denial } from '#policies/store/decisions'
+import { isSet } from '#policies/store/titled-ends'
 import { matchesNoPod } from './judge-guarantees'
 
 /** Returns a connection of the set that the policies allow, or undefined if the input lacks one of its ends. */

@@ -14,14 +14,14 @@ import { isDefaultDeny } from '#policies/reconcile/own-policies'
 import { usualKindOf } from '#policies/reconcile/policy-kinds'
 import type { EmptiedPolicy, PrintedKind, ReconcileTarget, TargetSurroundings } from '#policies/reconcile/target'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { platformOfCluster } from './cluster-platform'
+import { platformOfView } from './cluster-platform'
 import { countAddresses } from './count-addresses'
 import type { Assessed } from './namespace-view'
 import { hasDefaultDeny } from './namespace-view'
 
 export const targetOfView = memoize((view: Assessed): ReconcileTarget => {
   const { namespace, root, files, parsed } = view
-  const platform = platformOfCluster(view)
+  const platform = platformOfView(view)
   const surroundings: TargetSurroundings = {
     hasDefaultDeny: (direction) => hasDefaultDeny(view, direction),
     isolatedBy: (policy) => isolatedBy(view, policy),

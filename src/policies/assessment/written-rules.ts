@@ -105,7 +105,7 @@ export function withStatedGroups<Facts extends LineFacts>(decisions: Decisions, 
 
 /** Returns a function that leaves out the access which the user has allowed. */
 export const beyondStored = memoize((decisions: Decisions) => {
-  const current = decisions.access.lines.filter((line) => isStillDecided(decisions, line))
+  const current = decisions.access.lines.filter((line) => !line.isUnaccepted && isStillDecided(decisions, line))
   return compareWith(allowedBy(current.map((line) => withStatedGroups(decisions, line))))
 })
 

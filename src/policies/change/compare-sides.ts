@@ -15,11 +15,13 @@ import type { UnreadSource } from '#policies/files/rendering'
 import type { Decision, StoredDecision } from '#policies/store/decisions'
 import { printDecision } from '#policies/store/decisions-text'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
+import type { ChangedLines } from './changed-lines'
+import { compareLinesOfSides } from './changed-lines'
 import { linesWithKeptRules } from './deleted-lines'
 import { retiredWorkloads, type Uninstalled, uninstalledBy } from './retired-objects'
 import { type ChangeSide, haveSameEffect, type NamespaceDoubt, objectTextsOf } from './side'
 
-export type Difference = {
+export type Difference = ChangedLines & {
   readonly base: ChangeSide
   readonly head: ChangeSide
   /** The policies that it adds, edits or deletes, by name. */
@@ -32,7 +34,7 @@ export type Difference = {
   readonly removedPatterns: readonly StatedPattern[]
   /** The waits that only one side has, or that have another date. */
   readonly changedWaits: ChangeSide['decisions']['waits']
-  /** The connections whose stored access it deletes, if it edits no policy. */
+  /** The connections whose lines of an earlier format it deletes, if it edits no policy. */
   readonly keptRules: readonly string[]
   readonly changedSources: ChangeSide['unread']
   readonly removedSources: ChangeSide['unread']
@@ -52,6 +54,7 @@ export function compareSides(base: ChangeSide, head: ChangeSide): Difference {
     base,
     head,
     policies,
+    ...compareLinesOfSides(base, head, new Set([...policies.values()].map(({ meta }) => meta.namespace))),
     keptRules: policies.size > 0 ? [] : linesWithKeptRules(base, head),
     withObjects: new Set(objects.map(([, namespace]) => namespace)),
     addedDecisions: onlyIn(head.decisions.all, base.decisions.all, printDecision),

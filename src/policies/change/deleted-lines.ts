@@ -1,12 +1,20 @@
-/** An approver can read the stored access in place of the policies, so a deleted line must not look like a withdrawn rule. */
+/** In an earlier format, nothing compiles a deleted line, which must not look like a withdrawn rule. */
 
+import { namespacesOfLine } from '#policies/access/access-line'
 import { hasServingRule } from '#policies/assessment/written-rules'
+import { isConverted } from '#policies/store/workspace'
 import type { ChangeSide } from './side'
 
 /** Returns the titles of the connections that lose their lines, and that a rule still admits. */
 export function linesWithKeptRules(base: ChangeSide, head: ChangeSide): readonly string[] {
   const kept = new Set(head.decisions.access.lines.map(({ id }) => id))
   return base.decisions.access.lines
-    .filter((line) => !kept.has(line.id) && line.verb !== 'deny' && hasServingRule(head.workspace, [line]))
+    .filter(
+      (line) =>
+        !kept.has(line.id) &&
+        line.verb !== 'deny' &&
+        !namespacesOfLine(line).some((name) => isConverted(head.workspace, name)) &&
+        hasServingRule(head.workspace, [line]),
+    )
     .map(({ id, title = id }) => title)
 }

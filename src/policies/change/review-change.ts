@@ -5,20 +5,20 @@ import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { skippedPolicyFindings } from '#diagnosis/context/platform/skipped-policies'
-import { badRequest } from '#diagnosis/context/query-error'
 import type { Directory } from '#flows/directory'
 import { printInstant } from '#flows/instant'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
 import { viewOf } from '#policies/assessment/namespace-view'
+import type { LineUncompiled } from '#policies/change/codes/line-uncompiled'
+import { uncompiledItems } from '#policies/change/codes/line-uncompiled'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { changedRejectedItems } from '#policies/items/codes/policy-rejected'
 import { foreignRecordItems } from '#policies/items/codes/record-foreign'
 import type { ListedItem } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
 import { needTitle } from '#policies/needs/need'
-import { looksLikePattern } from '#policies/patterns/parse-pattern'
-import { type Choices, reasonsOf } from '#policies/plans/choose-items'
-import { type Edited, editDecisions } from '#policies/plans/edit-workspace'
+import type { Choices } from '#policies/plans/choose-items'
+import type { Edited } from '#policies/reconcile/edit-workspace'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { type DenialResult, resultOfDecision } from '#policies/review/checked-denials'
 import type { ReviewOptions } from '#policies/review/close-namespaces'
@@ -28,10 +28,10 @@ import { describeDecision, type ReviewStatus } from '#policies/review/report-nam
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { objectNotes } from '#policies/review/review-notes'
 import type { Decision } from '#policies/store/decisions'
-import { printDecision } from '#policies/store/decisions-text'
 import { itemKinds } from '#policies/store/item-id'
 import { decisionsOfWorkspace } from '#policies/store/workspace'
 import { printSubject } from '#policies/trial/trial-marks'
+import { acceptItems } from './accept-items'
 import type { AccountEntry } from './account'
 import { assessChange, type Change } from './assess-change'
 import { type ChangedAccess, changedAccess } from './changed-access'
@@ -61,6 +61,7 @@ import type { TargetPortMoved } from './codes/target-port-moved'
 import type { WorkloadLimited } from './codes/workload-limited'
 import { compareSides, type Difference } from './compare-sides'
 import { cutItems, dependsOnUnreadBase, isCut, uncomparedCutNote } from './cut-items'
+import { lineNotes } from './line-notes'
 import { lostEntranceItems } from './lost-entrances'
 import { newWorkloadItems } from './new-workloads'
 import { openedItems } from './opened-items'
@@ -83,6 +84,7 @@ export type ChangeSituation =
   | DenyPolicyRemoved
   | DnsLost
   | EntranceChanged
+  | LineUncompiled
   | MeshChanged
   | NamespaceRemoved
   | NamespaceTrialStarted
@@ -199,7 +201,7 @@ export function queryChange(
       const ofBase = forBase?.finish(findings) ?? ofHead
       const { result, items } = judge(assessChange(difference, ofBase, ofHead), findings, request, context)
       if (request.allow === undefined) return { result }
-      const edited = accept(difference, items, request)
+      const edited = acceptItems(difference, items, request)
       const decided = compareSides(base, {
         ...head,
         workspace: edited.workspace,
@@ -254,6 +256,7 @@ function judge(
     ...newOpenNamespaceItems(change),
     ...newTrialItems(change),
     ...lostDenialItems(change),
+    ...uncompiledItems(change),
     ...removedDenyPolicyItems(change),
     ...untestedDenialItems(change),
     ...changedMeshItems(change),
@@ -306,6 +309,7 @@ function judge(
         items.map(({ id }) => id),
       ),
       ...replacedDenialNotes(change),
+      ...lineNotes(change),
       ...uncompared.map(uncomparedCutNote),
     ],
     ...(exposure && { exposure }),
@@ -378,22 +382,4 @@ function notesOf(change: Change): readonly Finding[] {
       newDoubts.map(({ namespace }) => namespace),
     ),
   ]
-}
-
-function accept({ head }: Difference, items: readonly ListedItem[], choices: Choices): Edited {
-  const reasons = reasonsOf(choices)
-  const lines = (choices.allow ?? []).flatMap((id) => {
-    if (looksLikePattern(id)) throw badRequest(`--allow '${id}': a pattern edits the policies; state it without --base`)
-    const item = items.find((one) => one.id === id || one.offerId === id)
-    if (item?.section === 'guarantee') throw badRequest(`--allow ${id}: no decision accepts the item of a guarantee`)
-    if (item === undefined && head.decisions.acceptances.has(id)) return []
-    if (item === undefined) throw badRequest(`--allow ${id}: the change has no item with this id`)
-    if (item.accepts === undefined)
-      throw badRequest(`--allow ${id}: ${item.title} takes an edit of the policies; decide it without --base`)
-    return item.accepts.map(({ namespace, ...accepted }) => ({
-      namespace,
-      line: printDecision({ ...accepted, verb: 'accept', reason: reasons.get(id) }),
-    }))
-  })
-  return editDecisions(head.workspace, lines)
 }

@@ -10,7 +10,7 @@ import { classifyAddress } from '#flows/address'
 import { ciliumPeerOf } from '#network/cilium/policy/compile/rule'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { matchPeer } from '#network/policy/evaluate/select-rules'
-import type { CompiledPolicy, PeerMatch } from '#network/policy/rules/policy-rule'
+import type { CompiledPolicy, Direction, PeerMatch } from '#network/policy/rules/policy-rule'
 import { type PeerOnPort, splitRule } from '#network/policy/rules/split-rules'
 import { idOfBaseline, takenBaselines } from '#policies/assessment/baselines'
 import { type Assessed, type NamespacePolicies, ownDirections, viewOf } from '#policies/assessment/namespace-view'
@@ -19,10 +19,12 @@ import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { waitOf } from '#policies/decisions/waits'
 import { describeSelected } from '#policies/items/describe-selector'
 import { isUnexplained } from '#policies/items/irregularity'
+import { accessOfParts } from '#policies/items/part-access'
 import { allowingRules, isRarelyRecorded, pathOfRule, prefixOf } from '#policies/items/rule-parts'
 import { ruleTitle, selectsEveryPod, subjectTitle } from '#policies/items/rule-titles'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import type { Need } from '#policies/needs/need'
+import { listItemOf } from '#policies/reconcile/rule-paths'
 import { type AcceptedRisk, describeAcceptances } from '#policies/review/accepted-risks'
 import { placeOf, type RulePlace } from '#policies/review/describe-item'
 import { type Exposure, measureExposure } from '#policies/review/exposure'
@@ -34,9 +36,14 @@ import {
   type StoppingTraffic,
 } from '#policies/review/stopping-traffic'
 import { describeWideAccess, titleOfBaseline, type WideAccess } from '#policies/review/wide-access'
+import { findDenyingEnds } from '#policies/source/compare-ends'
+import type { TypedConnection } from '#policies/source/lines-report'
+import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
+import { storeOf } from '#policies/store/workspace'
 import { type AllowedAccess, describeAllowedAccess } from './allowed-access'
 import { allowedPartsOf, findWiderSelectors, keyOfAllowed } from './allowed-parts'
 import type { Change } from './assess-change'
+import type { ChangedLines } from './changed-lines'
 import { type ChangedPatterns, describeChangedPatterns } from './changed-patterns'
 import { isRetired, isWorse } from './cut-items'
 import { gainsSubject } from './gained-subjects'
@@ -60,10 +67,22 @@ export type ChangeSummary = {
   readonly suspicious: readonly RecordedConnection[]
   /** The new rules that are not wide, and that no recorded or declared connection matches. `isPartlyUsed` marks a range, a wildcard or a selector with some. */
   readonly unmatched: readonly { readonly title: string; readonly place: RulePlace; readonly isPartlyUsed?: true }[]
+  /** The new rules whose connection the policies of its other end deny. */
+  readonly oneEnded?: readonly OneEndedRule[]
+  /** The connections that a new line allows inside a denial. */
+  readonly linesInDenials?: ChangedLines['linesInDenials']
   /** The change adds a peer or a port to the allow rules. */
   readonly hasNewRules: boolean
   /** Some new rule is neither wide, nor a baseline, nor for a suspicious connection. */
   readonly hasOrdinaryRules: boolean
+}
+
+/** `direction` and `namespace` are those of the end that denies it. */
+type OneEndedRule = {
+  readonly connection: TypedConnection
+  readonly place: RulePlace
+  readonly namespace: string
+  readonly direction: Direction
 }
 
 type WaitAnswer = 'allowed' | 'blocked' | 'unwanted' | 'unknown'
@@ -96,6 +115,7 @@ export function summarizeChange(change: Change): ChangeSummary {
   const examined = views.map((view) =>
     examineRules(view, viewOf(before.lasting, view.namespace), (grant) => isNew(grant, view)),
   )
+  const oneEnded = examined.flatMap((one) => one.oneEnded ?? [])
   const added = new Set(addedDecisions.map(({ id }) => id))
   const isClosed = (view: Pick<Assessed, 'namespace' | 'unlabeledPod' | 'policyIndex'>): boolean =>
     closedDirections(view).length > closedDirections(viewOf(before.lasting, view.namespace)).length
@@ -122,6 +142,8 @@ export function summarizeChange(change: Change): ChangeSummary {
     accepted: describeAcceptances(after.lasting, addedDecisions),
     suspicious: [...new Set(examined.flatMap(({ suspicious }) => suspicious))].map((need) => describeRecorded(need)),
     unmatched: examined.flatMap(({ unmatched }) => unmatched),
+    ...(oneEnded.length > 0 && { oneEnded }),
+    ...(change.linesInDenials.length > 0 && { linesInDenials: change.linesInDenials }),
     hasNewRules: examined.some(({ hasNewRules }) => hasNewRules),
     hasOrdinaryRules: examined.some(({ hasOrdinaryRules }) => hasOrdinaryRules),
   }
@@ -144,7 +166,7 @@ const grantsByPolicy = memoize((index: PolicyIndex) => {
   }
 })
 
-type ExaminedRules = Pick<ChangeSummary, 'wide' | 'unmatched' | 'hasNewRules' | 'hasOrdinaryRules'> & {
+type ExaminedRules = Pick<ChangeSummary, 'wide' | 'unmatched' | 'oneEnded' | 'hasNewRules' | 'hasOrdinaryRules'> & {
   readonly suspicious: readonly Need[]
 }
 
@@ -189,11 +211,14 @@ function examineRules(view: Assessed, before: NamespacePolicies, isNew: (grant: 
       for (const grant of grants) listed.add(keyOfAllowed(view, grant))
     }
   }
-  const unmatched = added.filter(
+  const unexplained = added.filter(
     (grant) => !explained.has(keyOfAllowed(view, grant)) && !isForClusterDns(grant) && !isOfBaseline(view, grant),
   )
+  const failing = new Map(unexplained.map((grant) => [grant, oneEndedRulesOf(view, grant)]))
+  const unmatched = unexplained.filter((grant) => failing.get(grant)?.length === 0)
   return {
     wide,
+    oneEnded: [...failing.values()].flat(),
     unmatched: [...groupBy(unmatched, ({ rule }) => rule).values()].map((same) => ({
       ...describeGrants(view, same),
       ...(same.some((grant) => usedPorts.has(keyOfAllowed(view, grant))) && { isPartlyUsed: true }),
@@ -247,6 +272,24 @@ function isForClusterDns({ port, peer }: PeerOnPort): boolean {
     isRarelyRecorded(port) &&
     (prefix === undefined || classifyAddress(printIp(prefix.ip)) !== 'internet')
   )
+}
+
+/** Returns nothing if the other end can admit any of the rule's connections. */
+function oneEndedRulesOf(view: Assessed, { policy, rule, peer, port }: PeerOnPort): readonly OneEndedRule[] {
+  const { workspace } = view
+  const part = { policy, path: peer?.path ?? pathOfRule(rule) }
+  const access = accessOfParts(workspace, [part]).filter(
+    ({ portPath }) => port === undefined || listItemOf(portPath) === listItemOf(port.path),
+  )
+  const ends = access.map((one) => findDenyingEnds(workspace, one))
+  if (ends.some(({ length }) => length === 0)) return []
+  const table = workloadsOfStore(storeOf(workspace))
+  return ends.flat().map(({ access: own, namespace, direction }) => ({
+    connection: wordsOfAccess(table, own),
+    place: placeOf(view, part),
+    namespace,
+    direction,
+  }))
 }
 
 function describeGrants(

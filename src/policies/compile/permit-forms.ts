@@ -2,15 +2,15 @@
 
 import { memoize } from '#base/memoize'
 import { selectsAll } from '#network/policy/evaluate/describe-policy'
-import type { Access, AccessEnd, AddressBlock } from '#policies/access/access'
+import type { Access, AccessEnd } from '#policies/access/access'
 import { blocksOf, peerSideOf, podsIn, subjectSideOf } from '#policies/access/access'
 import type { LineSide } from '#policies/access/access-line'
 import { accessSides } from '#policies/access/access-line'
 import { containsEnd } from '#policies/access/beyond'
-import { excepting } from '#policies/rules/fit-ranges'
 import type { Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
 import type { CompilePlatform } from '#policies/store/platform'
+import { fitPublicBlocks } from '#policies/store/platform'
 import type { CompiledRule, RuleHome } from './compiled-rule'
 
 export type RuleForm = CompiledRule & {
@@ -95,18 +95,3 @@ function fittedEnds(end: AccessEnd, platform: CompilePlatform): readonly AccessE
 const internetOf = memoize((platform: CompilePlatform): readonly AccessEnd[] =>
   fitPublicBlocks(blocksOf({ kind: 'internet' }), platform),
 )
-
-/** Takes the cluster's own ranges out of the blocks for all public addresses, and drops an IP family that no rule may have. */
-export function fitPublicBlocks(
-  blocks: readonly AddressBlock[],
-  { families, lacksIpv6, ownRanges = [] }: CompilePlatform,
-): readonly AccessEnd[] {
-  // On a cluster with one IP family, Cilium takes the other family's /0 for the whole world, private ranges included.
-  const isSupported = ({ cidr: { ip, length } }: AddressBlock): boolean =>
-    !(lacksIpv6 && ip.family === 'ipv6') && (length > 0 || (families?.includes(ip.family) ?? true))
-  const supported = blocks.filter(isSupported)
-  return (supported.length > 0 ? supported : blocks).map((block) => {
-    const { cidr, except } = block.cidr.length === 0 ? excepting(block, ownRanges) : block
-    return { kind: 'range', cidr, except }
-  })
-}

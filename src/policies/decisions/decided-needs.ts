@@ -16,18 +16,21 @@ import {
   isDeclared,
   isPrediction,
   type Need,
+  needTitle,
   type Side,
-  theNodes,
 } from '#policies/needs/need'
 import { isDeclaredPort } from '#policies/needs/port-ranges'
 import { includesEndpoint } from '#policies/patterns/pattern-scope'
+import { anyNamespace } from '#policies/record/required-labels'
 import type { DecidedConnection, Decision, Decisions, Denial, StoredDecision } from '#policies/store/decisions'
+import { theNodes } from '#policies/store/end-titles'
 import type { ItemKind } from '#policies/store/item-id'
 import { itemId } from '#policies/store/item-id'
 import { parseConnection } from '#policies/store/parse-subject'
-import { isInSet, isSet, setDenialsOf, setOfNeed } from './denied-sets'
+import { isSet, namespacesInSubject } from '#policies/store/titled-ends'
+import { isInSet, setDenialsOf, setOfNeed } from './denied-sets'
 import { formerProxyNeeds, idOfNeed, idsOfNeed, idsOfRange, membersOf, mergedEnd } from './ids'
-import { namespacesInSubject, ownersWithTitle } from './older-titles'
+import { ownersWithTitle } from './owners-by-title'
 import { sparedBy } from './spared-sets'
 import { type Deciding, hasTakenOver, linesWithId } from './stored-ends'
 
@@ -110,12 +113,14 @@ export function denialsOf(deciding: Deciding, need: Need): readonly Denial[] {
 export function denialsAround(deciding: Deciding, need: Need): readonly Denial[] {
   const { setsByNamespace } = indexOf(deciding.decisions)
   if (setsByNamespace.size === 0) return []
-  return (setsByNamespace.get(homeOf(need)) ?? []).filter(
-    (denial) =>
-      isInSet(deciding, denial, need) &&
-      !isAllowedById(deciding, need) &&
-      !sparedBy(deciding, denial).some((set) => isInSet(deciding, set, need)),
-  )
+  return [homeOf(need), anyNamespace]
+    .flatMap((name) => setsByNamespace.get(name) ?? [])
+    .filter(
+      (denial) =>
+        isInSet(deciding, denial, need) &&
+        !isAllowedById(deciding, need) &&
+        !sparedBy(deciding, denial).some((set) => isInSet(deciding, set, need)),
+    )
 }
 
 /** True if a need is inside a set whose denial a person has deleted. The rules leave that set out until its question is answered. */
@@ -190,6 +195,13 @@ const indexOf = memoize((decisions: Decisions) => ({
     decisions.denials.filter((denial) => !isSet(denial)),
     ({ port, protocol }) => `${port}/${protocol}`,
   ),
-  setsByNamespace: groupBy(setDenialsOf(decisions), (subject) => namespacesInSubject(subject)[0] ?? ''),
+  setsByNamespace: groupBy(setDenialsOf(decisions), (subject) =>
+    subject.source.startsWith(anyNamespace) ? anyNamespace : (namespacesInSubject(subject)[0] ?? anyNamespace),
+  ),
   hasBareDenials: decisions.all.some(({ verb, subject }) => verb === 'deny' && typeof subject === 'string'),
 }))
+
+/** True if a person has removed the access of a need, and has not decided it since. */
+export function wasRemoved({ decisions: { removed } }: Pick<Deciding, 'decisions'>, need: Need): boolean {
+  return removed.size > 0 && (removed.has(needTitle(need)) || idsOfNeed(need).some((id) => removed.has(id)))
+}

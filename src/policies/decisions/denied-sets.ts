@@ -6,8 +6,9 @@ import { memoize } from '#base/memoize'
 import type { PortRange } from '#base/port-range'
 import { hasPort } from '#base/port-range'
 import type { Prefix } from '#base/prefix'
-import { addressBitsOf, containsPrefix, parsePrefixOrIp } from '#base/prefix'
+import { containsPrefix, parsePrefixOrIp } from '#base/prefix'
 import { classifyAddress } from '#flows/address'
+import { dnsPort } from '#flows/identify-peer'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import type { AccessEnd, AccessSet } from '#policies/access/access'
 import { publicClientEnds } from '#policies/access/access'
@@ -18,27 +19,18 @@ import { isGone } from '#policies/needs/lifetime'
 import type { End, Need, Side, Widening } from '#policies/needs/need'
 import { addressesOf, sides } from '#policies/needs/need'
 import type { Pattern } from '#policies/patterns/pattern'
+import { namesOwner } from '#policies/patterns/pattern-scope'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { DecidedConnection, Decisions, Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
+import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import { parseConnection } from '#policies/store/parse-subject'
+import { isSet, isSetOfPeers, isSetOfPods, parseTitledEnd } from '#policies/store/titled-ends'
 import { mergedEnd } from './ids'
-import { parseTitledEnd } from './older-titles'
 import { endsOfOwner } from './owner-ends'
 import { endOfOwner, portsOfNeed } from './pattern-of-need'
 import type { Deciding, StoredConnection } from './stored-ends'
 import { hasEndAt, linesWithId, ownersAt, storedEndsOf } from './stored-ends'
-
-/** True if a denial has more than one port or address. */
-export function isSet({ source, target, endPort }: DecidedConnection): boolean {
-  return endPort !== undefined || isSetOfPeers(source) || isSetOfPeers(target)
-}
-
-/** True for the title of a CIDR, of the internet and of its clients. */
-export function isSetOfPeers(title: string): boolean {
-  const end = parseTitledEnd(title)
-  return end?.kind === 'internet' || (end?.kind === 'range' && end.prefix.length < addressBitsOf(end.prefix.ip.family))
-}
 
 export function portRangeOfDenial({ port, endPort = port }: DecidedConnection): PortRange {
   return { from: port, to: endPort }
@@ -67,6 +59,7 @@ export function accessOfSet(deciding: Deciding, set: StoredConnection): AccessSe
   const [clients = [], servers = []] = sides.map((side): readonly AccessEnd[] => {
     const end = parseTitledEnd(set[side])
     if (end?.kind === 'range') return [{ kind: 'range', cidr: end.prefix, except: [] }]
+    if (end?.kind === 'labels') return [endOfLabeledPods(end)]
     if (end?.kind === 'internet') return side === 'source' ? publicClientEnds : [{ kind: 'internet' }]
     const owner = end?.kind === 'workload' ? ownerAt(deciding, set, side) : undefined
     return owner === undefined ? [] : endsOfOwner(deciding.inventory, owner)
@@ -111,6 +104,9 @@ export function isInSet(deciding: Deciding, set: StoredConnection, need: Need): 
 export function hasEndInSet(deciding: Deciding, set: StoredConnection, side: Side, need: Need): boolean {
   const { owner, title, kind } = need[side]
   if (owner !== undefined) {
+    const pods = isSetOfPods(set[side]) ? parseTitledEnd(set[side]) : undefined
+    // Cluster DNS is part of a set only if the set names it.
+    if (pods?.kind === 'labels') return namesOwner(pods, owner) && !(need.port === dnsPort && pods.namespace === '*')
     if (!hasEndAt(deciding, set, side, need[side])) return mergedEnd(need[side])?.title === set[side]
     // A deleted workload of that name is the same client or server under another kind.
     return isGone(deciding, owner) || (ownerAt(deciding, set, side) ?? owner).key === owner.key

@@ -14,10 +14,10 @@ import {
   namespacesOf,
   ownersOf,
   portTitle,
-  theNodes,
   type Widening,
   workloadEnd,
 } from '#policies/needs/need'
+import { theNodes } from '#policies/store/end-titles'
 import type { ItemKind } from '#policies/store/item-id'
 import { itemId } from '#policies/store/item-id'
 

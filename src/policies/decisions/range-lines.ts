@@ -3,7 +3,8 @@
 import type { Need, Widening } from '#policies/needs/need'
 import { sides } from '#policies/needs/need'
 import type { DecidedConnection, Decisions } from '#policies/store/decisions'
-import { isSetOfPeers, setOfLine, setOfNeed } from './denied-sets'
+import { isSetOfPeers } from '#policies/store/titled-ends'
+import { setOfLine, setOfNeed } from './denied-sets'
 import { idOfAccess, idOfGrownRange, idsOfRange } from './ids'
 import { linesWithId } from './stored-ends'
 

@@ -8,7 +8,7 @@ import { hasPort } from '#base/port-range'
 import { printPrefix } from '#base/prefix'
 import type { Access, AccessEnd, AccessPort } from '#policies/access/access'
 import { accessIn, accessPort, blocksOf } from '#policies/access/access'
-import type { AccessLine } from '#policies/access/access-line'
+import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import { isNamedByPerson, namespacesOfLine } from '#policies/access/access-line'
 import { containsEnd, containsPorts, isStrictlyWithin } from '#policies/access/beyond'
 import { isOneAddress } from '#policies/access/index-access'
@@ -22,13 +22,14 @@ import { titleOfDecision } from '#policies/store/decisions'
 import { itemId } from '#policies/store/item-id'
 import { parseConnection } from '#policies/store/parse-subject'
 import { linesWithEndIn } from '#policies/store/permits'
-import { accessOfSet, isSetOfPeers, patternOfSet, portRangeOfDenial, storedSetOf } from './denied-sets'
+import { isSetOfPeers, isSetOfPods, titleOfPatternEnd, titleOfSide } from '#policies/store/titled-ends'
+import { accessOfSet, patternOfSet, portRangeOfDenial, storedSetOf } from './denied-sets'
 import { patternsWith } from './stated-patterns'
 import type { Deciding, StoredConnection } from './stored-ends'
 
 export function sparedBy(deciding: Deciding, denial: Denial): readonly StoredConnection[] {
   return getOrAdd(known(deciding.decisions)(deciding.inventory), denial, () => [
-    ...sparedLinesOf(deciding, denial),
+    ...sparedLinesOf(deciding.decisions, denial, deciding),
     ...sparedPatternsOf(deciding, denial),
     ...copiedSetsOf(deciding.decisions).flatMap((set) =>
       hasSameWorkloads(denial, set) ? { ...set, id: denial.id } : [],
@@ -47,23 +48,28 @@ export function sparedAccessOf(deciding: Deciding, denial: Denial): readonly Acc
 }
 
 /** Returns the spared access that the lines have. The patterns are left out, because the copy of the decisions has them too. */
-export function sparedLinesOf(deciding: Deciding, denial: Denial): readonly StoredConnection[] {
-  const stored = storedSetOf(deciding.decisions, denial)
-  const set = stored ?? accessOfSet(deciding, denial)
+export function sparedLinesOf(
+  decisions: Decisions,
+  denial: Denial,
+  deciding: Deciding | undefined,
+): readonly StoredConnection[] {
+  const stored = storedSetOf(decisions, denial)
+  const set = stored ?? (deciding && accessOfSet(deciding, denial))
   if (set === undefined) return []
   const holes = accessIn(set)
   // Until its set is stored, a denial has taken nothing from the lines inside it.
   const isSpared = (line: AccessLine): boolean =>
     line.verb !== 'deny' && line.by !== 'pattern' && (stored === undefined || isNamedByPerson(line) || hasName(line))
-  const [namespace = ''] = namespacesOfLine(set)
-  return linesWithEndIn(deciding.decisions.access.lines, namespace)
+  const [namespace] = namespacesOfLine(set)
+  return (namespace === undefined ? decisions.access.lines : linesWithEndIn(decisions.access.lines, namespace))
     .filter(isSpared)
     .flatMap((line) => {
       const ports = line.ports.map((port) => withNumber(port, line)).filter((port) => containsPorts(set.ports, [port]))
-      return ports.flatMap((port) => accessIn({ ...line, ports: [port], direction: undefined }))
+      return ports
+        .flatMap((port) => accessIn({ ...line, ports: [port], direction: undefined }))
+        .filter((access) => isInside(access, holes))
+        .flatMap((access) => setOfAccess(denial, access, line) ?? [])
     })
-    .filter((access) => isInside(access, holes))
-    .flatMap((access) => setOfAccess(denial, access) ?? [])
 }
 
 /** A rule for a name has no address that a denial could take from it. */
@@ -86,9 +92,14 @@ function isInside(access: Access, holes: readonly Access[]): boolean {
 }
 
 /** Returns the part of a denial that has the ports and the outside peer of some access. */
-function setOfAccess(denial: Denial, { client, server, ports: [port] }: Access): StoredConnection | undefined {
+function setOfAccess(
+  denial: Denial,
+  { client, server, ports: [port] }: Access,
+  line: LineFacts,
+): StoredConnection | undefined {
   if (port?.kind !== 'numbers') return undefined
   const titleOf = (end: AccessEnd, side: Side): string => {
+    if (isSetOfPods(denial[side])) return titleOfSide(line, side === 'source' ? 'client' : 'server')
     if (!isSetOfPeers(denial[side])) return denial[side]
     if (end.kind === 'range') return isOneAddress(end) ? printIp(end.cidr.ip) : printPrefix(end.cidr)
     return end.kind === 'name' ? end.name : denial[side]
@@ -106,6 +117,7 @@ function sparedPatternsOf(deciding: Deciding, denial: Denial): readonly StoredCo
   if (denied === undefined) return []
   const titleOf = (end: PatternEnd, side: Side): string => {
     if (end.kind === 'range') return printPrefix(end.prefix)
+    if (isSetOfPods(denial[side])) return titleOfPatternEnd(end, 'server')
     return end.kind === 'name' ? end.name : denial[side]
   }
   return allowed
@@ -137,6 +149,6 @@ function hasSameWorkloads(denial: Denial, set: DecidedConnection): boolean {
   return (
     denial.protocol === set.protocol &&
     [ports.from, ports.to].every((port) => hasPort(portRangeOfDenial(denial), port)) &&
-    sides.every((side) => denial[side] === set[side] || isSetOfPeers(denial[side]))
+    sides.every((side) => denial[side] === set[side] || isSetOfPeers(denial[side]) || isSetOfPods(denial[side]))
   )
 }

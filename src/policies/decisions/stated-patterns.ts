@@ -9,17 +9,13 @@ import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { carriedPortsOf } from '#policies/needs/carried-ports'
 import type { End, Need, Use } from '#policies/needs/need'
 import { outerSideOf } from '#policies/needs/need'
-import { type Pattern, type PatternEnd, printPattern } from '#policies/patterns/pattern'
-import {
-  includesEndpoint,
-  includesUnderAnyName,
-  isNarrower,
-  isWithinPattern,
-  ownersOfEnd,
-} from '#policies/patterns/pattern-scope'
+import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
+import { includesEndpoint, includesUnderAnyName, isWithinPattern, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { intersectPorts, portsOfPattern, singlePort, tcpPorts, unitePorts } from '#policies/patterns/port-sets'
 import { portsAtServer } from '#policies/patterns/server-ports'
 import { type PodInventory, selectionOf } from '#policies/record/select-pods'
+import type { PatternTest } from '#policies/store/exceptions'
+import { asAllowedPattern, exceptionsAmong } from '#policies/store/exceptions'
 import type { PatternDecision, StatedPattern } from '#policies/store/pattern-decisions'
 
 export type Stating = {
@@ -35,19 +31,15 @@ export function patternsWith(
   return decisions.patterns.filter((one) => one.verb === verb)
 }
 
-/** Returns the narrower allowed patterns, and the guarantee's own `except` lines unless they would leave nothing of it. */
+/** Returns the exceptions of a guarantee. An `except` line for a narrower allowed pattern is returned as that pattern. */
 export function exceptionsTo(
-  stating: Omit<Stating, 'policyIndex'>,
+  { inventory, decisions: { patterns } }: Omit<Stating, 'policyIndex'>,
   guarantee: StatedPattern,
 ): readonly StatedPattern[] {
-  const { inventory } = stating
-  const allowed = patternsWith(stating, 'allow').filter(({ pattern }) =>
-    isNarrower(inventory, pattern, guarantee.pattern),
-  )
-  const excepted = patternsWith(stating, 'except')
-    .filter((one) => one.guarantee !== undefined && printPattern(one.guarantee) === guarantee.text)
-    .filter(({ pattern }) => !isWithinPattern(inventory, guarantee.pattern, pattern))
-  return [...allowed, ...excepted]
+  const isWithin: PatternTest = (inner, outer) => isWithinPattern(inventory, inner, outer)
+  return [
+    ...new Set(exceptionsAmong(patterns, guarantee, isWithin).map((one) => asAllowedPattern(patterns, one, isWithin))),
+  ]
 }
 
 /** Whether a pattern has any connection of a need. */

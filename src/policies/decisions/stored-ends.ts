@@ -10,9 +10,10 @@ import { isGone, type Lifetimes } from '#policies/needs/lifetime'
 import type { End, Need, Side } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { DecidedConnection, Decisions, Wait } from '#policies/store/decisions'
+import { namespaceInTitle, namespacesInSubject } from '#policies/store/titled-ends'
 import { idOfNeed } from './ids'
-import { namespaceInTitle, namespacesInSubject, ownersWithTitle } from './older-titles'
 import { endsOfOwner } from './owner-ends'
+import { ownersWithTitle } from './owners-by-title'
 
 export type Deciding = Pick<Lifetimes, 'inventory' | 'unlisted'> & { readonly decisions: Decisions }
 

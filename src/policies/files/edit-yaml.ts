@@ -1,4 +1,5 @@
 /** Adds and removes list items in YAML text. Every other line stays as it is. */
+
 import {
   type Document,
   isCollection,
@@ -19,6 +20,7 @@ import {
 import { escapeControlCharacters } from '#base/text'
 import { withMark } from '#policies/rules/policy-text'
 import { printCompact } from './compact-yaml'
+import { wrapComments } from './wrapped-comments'
 
 export type YamlPath = readonly (string | number)[]
 export type YamlItem = { readonly comments: readonly string[]; readonly rule: unknown; readonly mark?: string }
@@ -223,8 +225,8 @@ function insertLines(text: string, offset: number, lines: string): string {
 
 /** Helm runs the actions in a comment too. */
 function printComments(comments: readonly string[], indent: number): readonly string[] {
-  return comments.map(
-    (comment) => `${' '.repeat(indent)}# ${escapeControlCharacters(comment).replaceAll(/\{(?=\{)/g, '{ ')}\n`,
+  return comments.map((comment) =>
+    wrapComments(`${' '.repeat(indent)}# ${escapeControlCharacters(comment).replaceAll(/\{(?=\{)/g, '{ ')}\n`),
   )
 }
 

@@ -15,6 +15,7 @@ import { containsPorts } from '#policies/access/beyond'
 import { joinAccess } from '#policies/access/join-access'
 import type { PolicyFiles } from './parse-policies'
 import { findPolicyPlace, lineOfField, type ParsedFiles } from './policy-files'
+import { unwrapComments } from './wrapped-comments'
 
 /** `policies` are some of those in `files`. */
 export type CommentedPolicies = {
@@ -57,7 +58,7 @@ function marksOfPolicy(files: PolicyFiles, parsed: ParsedFiles, policy: Editable
     const end = lineOfField(files, place, path) - 1
     let start = end
     while (/^\s*#/.test(rows[start - 1] ?? '')) start--
-    return rows.slice(start, end)
+    return unwrapComments(rows.slice(start, end).join('\n')).split('\n')
   }
   return [...groupBy(accessOf([policy]), ({ peerPath }) => peerPath).values()].flatMap((same) => {
     const [{ rulePath, peerPath }] = same
@@ -92,6 +93,14 @@ function parseComment(row: string): RuleComment | undefined {
   }
 }
 
+/** Returns the id and the evidence of each comment in a file. It does not parse the YAML. */
+export function evidenceInText(text: string): readonly (readonly [id: string, seen: string | undefined])[] {
+  return unwrapComments(text)
+    .split(/\r?\n/)
+    .flatMap((row) => (hasMark(row) ? (parseComment(row) ?? []) : []))
+    .map(({ id, seen }) => [id, seen])
+}
+
 /** Returns the marked access as lines. The rules at the two ends of a connection are one line if they have the same selectors. */
 export function linesOfMarks(marked: readonly MarkedAccess[]): readonly AccessLine[] {
   return [...groupBy(marked, ({ id }) => id).values()].flatMap((same) => {
@@ -113,7 +122,7 @@ const bulkComment = new RegExp(
 /** Returns the first recorded day of each undeclared connection that was taken in bulk, by its id. */
 export const firstDaysOfBulkRules = memoize(
   (files: PolicyFiles): ReadonlyMap<string | undefined, string | undefined> => {
-    const comments = [...files.values()].flatMap((text) => [...text.matchAll(bulkComment)])
+    const comments = [...files.values()].flatMap((text) => [...unwrapComments(text).matchAll(bulkComment)])
     return new Map(comments.map(([, day, id]) => [id, day]))
   },
 )
@@ -123,6 +132,6 @@ const commentOfRecordedRule = /\d connections? (?:on|from) \d{4}-\d\d-\d\d/
 /** Whether the comment of some rule has recorded connections. Undefined if no rule has a comment of Portolan. */
 export function hasRecordedRule(texts: readonly string[]): boolean | undefined {
   return texts.some((text) => text.includes('[review '))
-    ? texts.some((text) => commentOfRecordedRule.test(text))
+    ? texts.some((text) => commentOfRecordedRule.test(unwrapComments(text)))
     : undefined
 }

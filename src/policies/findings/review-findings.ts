@@ -67,6 +67,16 @@ export const reviewFindings = {
     meaning: 'After a change, only a trial allows a connection.',
     fix: 'Add its rule before the trial ends.',
   },
+  'review.lines-differ': {
+    severity: 'warning',
+    meaning: 'The lines of portolan-access.txt and the rules of the policies disagree, as after an edit by hand.',
+    fix: 'Run portolan policy compile, which makes the policies follow the lines.',
+  },
+  'review.format-converted': {
+    severity: 'warning',
+    meaning: 'A write has converted a directory to format 3, which a release before 0.13.0 refuses.',
+    fix: 'Upgrade Portolan in CI before you merge, and let CODEOWNERS name portolan-*.txt.',
+  },
   'review.rule-stays': {
     severity: 'warning',
     meaning: 'A change deletes a line of the stored access, and a rule still admits that connection.',

@@ -15,9 +15,9 @@ import { matchPeer } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, PeerMatch } from '#network/policy/rules/policy-rule'
 import { type Assessed, unlabeledPodOf } from '#policies/assessment/namespace-view'
 import { builtInKinds, isGone } from '#policies/needs/lifetime'
-import { theApiServer } from '#policies/needs/need'
 import { groupStandingFor } from '#policies/record/pod-groups'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
+import { theApiServer } from '#policies/store/end-titles'
 import { prefixOf } from './rule-parts'
 
 /** `gone` names the end that no longer exists, and `lastSeen` is the last flow of such an address. */

@@ -7,6 +7,7 @@ import { addressBitsOf, containsIp, type Prefix, parsePrefix, prefixOf, printPre
 import { specialRanges } from '#base/special-ranges'
 import { classifyAddress } from '#flows/address'
 import type { DirectoryIndex } from '#flows/directory'
+import { internetTitle } from '#policies/store/end-titles'
 import { anyAddress, type Widening } from './need'
 
 /** A small range that covers the addresses, or else the internet. `next` is an address in it that was not recorded. */
@@ -61,7 +62,7 @@ function containsPods(index: DirectoryIndex, network: Prefix): boolean {
 const prefixes = (...texts: string[]): readonly Prefix[] => texts.flatMap((text) => parsePrefix(text)?.prefix ?? [])
 
 export const theInternet: Widening = {
-  text: 'the internet',
+  text: internetTitle,
   peer: {
     kind: 'ranges',
     blocks: prefixes('0.0.0.0/0', '::/0').map((cidr) => ({

@@ -13,10 +13,10 @@ import { ownerOfPod, type SelectedPod } from '#policies/record/pod-owners'
 import { labelsText } from '#policies/record/required-labels'
 import type { DeclaredEnd, DeclaredTraffic } from '#policies/rules/declared-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
+import { anyClient, theApiServer } from '#policies/store/end-titles'
 import {
   addNeed,
   anyAddress,
-  anyClient,
   anyClientEnd,
   anyNodeEnd,
   apiServerEnd,
@@ -29,7 +29,6 @@ import {
   type NeedEnds,
   namedEnd,
   nodesEnd,
-  theApiServer,
   type Use,
   workloadEnd,
 } from './need'

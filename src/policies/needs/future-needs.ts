@@ -11,6 +11,7 @@ import { isPing } from '#policies/access/access'
 import type { ObservedConnection } from '#policies/record/gather-flows'
 import type { Traffic } from '#policies/record/traffic'
 import { minPublicClients } from '#policies/rules/public-clients'
+import { publicClients } from '#policies/store/end-titles'
 import { cover, everyPublicClient, networkOf, theInternet } from './address-ranges'
 import { countUse } from './count-use'
 import { keepsChanging } from './keeps-changing'
@@ -28,7 +29,6 @@ import {
   nameOfNeed,
   portTitle,
   privateAddresses,
-  publicClients,
   recordedAddressOf,
   rulesOfUse,
   type Use,

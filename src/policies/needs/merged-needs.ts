@@ -4,18 +4,9 @@ import { parseIp } from '#base/ip'
 import { addressBitsOf, containsIp, type Prefix, parsePrefixOrIp, prefixOf, printPrefix } from '#base/prefix'
 import { classifyAddress } from '#flows/address'
 import type { MergedConnections } from '#flows/flow-detail'
+import { publicClients } from '#policies/store/end-titles'
 import { everyPublicClient, theInternet } from './address-ranges'
-import {
-  addNeed,
-  addressesOf,
-  anyAddress,
-  type NeedDraft,
-  namedEnd,
-  portTitle,
-  publicClients,
-  type Use,
-  type Widening,
-} from './need'
+import { addNeed, addressesOf, anyAddress, type NeedDraft, namedEnd, portTitle, type Use, type Widening } from './need'
 import { usesAt } from './other-peers'
 import type { NeedSources } from './recorded-needs'
 

@@ -4,6 +4,7 @@ import { parseIp, printIp } from '#base/ip'
 import type { DirectoryIndex } from '#flows/directory'
 import type { Instant } from '#flows/instant'
 import { dayMicros } from '#policies/record/traffic'
+import { theApiServer } from '#policies/store/end-titles'
 import {
   addNeed,
   apiServerEnd,
@@ -14,7 +15,6 @@ import {
   outerSideOf,
   ownersOf,
   recordedAddressOf,
-  theApiServer,
 } from './need'
 import { usesAt } from './other-peers'
 import type { NeedSources } from './recorded-needs'

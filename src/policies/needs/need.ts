@@ -2,6 +2,7 @@
  * A need: a client, a server, a port, and the evidence for them. Every flow and every declaration belongs to one.
  * It is plain data, and depends neither on what a policy allows nor on the namespace from which it is viewed.
  */
+
 import { getOrAdd } from '#base/get-or-add'
 import { printIp } from '#base/ip'
 import type { PortRange } from '#base/port-range'
@@ -22,6 +23,7 @@ import { type DeclaredEnd, rulesOfDeclaredEnd } from '#policies/rules/declared-r
 import type { PeerRule } from '#policies/rules/peer-rules'
 import { peerOfLocalEndpoint, rulePeerOfOwner, rulesOfPeer } from '#policies/rules/peer-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
+import { anyClient, theApiServer, theNodes } from '#policies/store/end-titles'
 
 export type End = {
   /** Stays the same through releases and runs. */
@@ -347,10 +349,6 @@ export function isCurrent(need: Need): boolean {
 export const anyAddress = '192.88.99.1'
 export const privateAddresses = ['10.255.255.254', '172.31.255.254', '192.168.255.254']
 
-export const theApiServer = 'the API server'
-export const theNodes = 'the nodes'
-export const anyClient = 'any client'
-export const publicClients = 'public clients'
 export const failedPublicClients = 'failed public clients'
 
 export const apiServerEnd: End = { ...namedEnd(theApiServer, 'moving'), role: 'api-server' }

@@ -7,6 +7,7 @@ import { commonLabels } from '#policies/record/compare-labels'
 import { groupStandingFor, membersOfSet } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { dayMicros } from '#policies/record/traffic'
+import { theApiServer } from '#policies/store/end-titles'
 import { countUse, isRegular, longestPause, minRegularDays } from './count-use'
 import {
   builtInKinds,
@@ -25,7 +26,6 @@ import {
   isRecorded,
   type NeedDraft,
   ownersOf,
-  theApiServer,
 } from './need'
 import { mayBeOpenSinceStart } from './pod-starts'
 import { liveServicesOf } from './service-needs'

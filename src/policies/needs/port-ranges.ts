@@ -12,6 +12,7 @@ import { groupOf, type PodGroup, printGroup, statedGroupOf } from '#policies/rec
 import type { PodInventory } from '#policies/record/select-pods'
 import { dayMicros } from '#policies/record/traffic'
 import { minPublicClients } from '#policies/rules/public-clients'
+import { publicClients } from '#policies/store/end-titles'
 import { everyPublicClient } from './address-ranges'
 import { countUse } from './count-use'
 import { keepsChanging, periodOf } from './keeps-changing'
@@ -26,7 +27,6 @@ import {
   type NeedDraft,
   namedEnd,
   type PortSource,
-  publicClients,
   type Side,
   type Use,
 } from './need'

@@ -15,6 +15,7 @@ import type { PodInventory } from '#policies/record/select-pods'
 import type { Traffic } from '#policies/record/traffic'
 import type { SetAside, TrafficRecord } from '#policies/record/traffic-record'
 import { serviceWithoutBackends } from '#policies/rules/peer-rules'
+import { theNodes } from '#policies/store/end-titles'
 import { findProbes } from './find-probes'
 import {
   addNeed,
@@ -24,7 +25,6 @@ import {
   type NeedDraft,
   namedEnd,
   nodesEnd,
-  theNodes,
   type Unevaluated,
   type UsePeer,
   workloadEnd,

@@ -47,6 +47,16 @@ export function parsePodsEnd(text: string, source: string): PodsEnd | undefined 
   return parseOrExplain(text, source, (whole) => parsePods({ text: whole, at: 0 }), 'shop/db')
 }
 
+/** Parses one end of a pattern. */
+export function parsePatternEnd(text: string, role: 'client' | 'server', source: string): PatternEnd {
+  return parseOrExplain(text, source, (whole) => parseEnd({ text: whole, at: 0 }, role))
+}
+
+/** Parses the text after the colon of a pattern. */
+export function parsePatternPorts(text: string, source: string): PatternPorts {
+  return parseOrExplain(text, source, (whole) => parsePorts({ text: whole, at: 0 }))
+}
+
 /** Parses the pods of a group, which are one end of a pattern. */
 export function parseLabeledPods(text: string, source: string): LabeledPods {
   const parse = (whole: string): LabeledPods => {

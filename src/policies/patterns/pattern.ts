@@ -1,5 +1,6 @@
 /** A pattern names a set of connections: `CLIENT -> SERVER[:PORTS[/PROTOCOL]]`. It is plain data, and knows no cluster. */
 
+import { isGlob } from '#base/glob'
 import { printIp } from '#base/ip'
 import { type PortRange, printPortRange } from '#base/port-range'
 import { addressBitsOf, type Prefix, printPrefix } from '#base/prefix'
@@ -75,4 +76,20 @@ export function printEnd(end: PatternEnd): string {
 export function printPorts({ ranges, protocol }: PatternPorts): string {
   if (ranges === 'any') return protocol === undefined ? '*' : `*/${protocol}`
   return ranges.map((range) => printPortRange(range, '-')).join() + (protocol === 'TCP' ? '' : `/${protocol}`)
+}
+
+/** True if a pattern names one client, one server and single ports. */
+export function isExactPattern({ client, server, ports }: Pattern): boolean {
+  const isOne = (end: PatternEnd): boolean =>
+    end.kind === 'range'
+      ? [32, 128].includes(end.prefix.length)
+      : end.kind === 'name'
+        ? !isGlob(end.name)
+        : end.kind !== 'labels' && end.kind !== 'internet'
+  return (
+    isOne(client) &&
+    isOne(server) &&
+    ports?.ranges !== 'any' &&
+    ports?.ranges.every(({ from, to }) => from === to) === true
+  )
 }

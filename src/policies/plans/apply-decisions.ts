@@ -15,6 +15,8 @@ import type { Item, ListedItem } from '#policies/items/item'
 import { replacesRules } from '#policies/items/join-open-rules'
 import { listItems } from '#policies/items/list-items'
 import type { Need } from '#policies/needs/need'
+import type { DecisionLine, Edited, EditedPaths } from '#policies/reconcile/edit-workspace'
+import { editDecisions, joinPaths, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { lackingIn, rejectLostPermits } from './check-edit'
 import { type Excess, findExcess } from './check-plan'
 import { type Choices, type Chosen, type ChosenItem, chooseItems } from './choose-items'
@@ -22,14 +24,6 @@ import type { ChosenRules } from './choose-rules'
 import { chooseRules } from './choose-rules'
 import { writeStoredPatterns } from './decide-patterns'
 import { decisionLines, denialLines } from './decision-lines'
-import {
-  type DecisionLine,
-  type Edited,
-  type EditedPaths,
-  editDecisions,
-  joinPaths,
-  removeDecisions,
-} from './edit-workspace'
 import { type Listing, needOfId } from './find-item'
 import { renewAcceptances, withdrawnAcceptances } from './follow-acceptances'
 import { itemsToRedraft } from './redraft-lines'

@@ -1,8 +1,6 @@
 /** The one way in which a step of a command changes policies: it changes the stored lines, and reconciles the files with them. */
 
 import { groupBy } from '#base/group-by'
-import { joinWithLimit } from '#base/text'
-import { badRequest } from '#diagnosis/context/query-error'
 import { printDay } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { accessIn } from '#policies/access/access'
@@ -13,19 +11,18 @@ import { accessOf } from '#policies/access/access-of'
 import { within } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { isHeld } from '#policies/assessment/namespace-view'
+import { isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
 import { isStillDecided } from '#policies/assessment/written-rules'
 import { presentTimeOf } from '#policies/decisions/waits'
 import type { ClosedPart } from '#policies/items/item'
 import { accessOfParts, pathOfPart } from '#policies/items/part-access'
-import type { Edits } from '#policies/reconcile/edit-policy'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { editPolicies, rejectTemplates } from '#policies/reconcile/edit-workspace'
 import { reconcile } from '#policies/reconcile/reconcile'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { keyOfPermit, namespaceOfPermit, withFacts } from '#policies/store/permits'
 import type { StagedLines, Workspace } from '#policies/store/workspace'
-import type { Edited } from './edit-workspace'
-import { editPolicies } from './edit-workspace'
 import { currentLinesOf, storedLinesOf, withoutDeniedWaits } from './stored-lines'
 
 export type NamespaceChange = {
@@ -52,7 +49,8 @@ export function changeLines(
   change: (view: Assessed, lines: NamespaceLines) => NamespaceChange | undefined,
 ): Edited {
   const staged = new Map<string, StagedLines>()
-  const { workspace, paths } = editPolicies(assessment, new Set(namespaces), (view, edits) => {
+  const { workspace, paths } = editPolicies(assessment.workspace, new Set(namespaces), ({ namespace }, edits) => {
+    const view = viewOf(assessment, namespace)
     const current = withoutDeniedWaits(view, currentLinesOf(view))
     const wanted = change(view, current)
     if (wanted === undefined) return
@@ -155,13 +153,4 @@ function joinDecision(old: LineFacts | undefined, next: LineFacts, today: string
     owner: old.owner,
     hasSharedLabels: old.hasSharedLabels,
   }
-}
-
-function rejectTemplates({ parsed: { templated }, files }: Pick<Assessed, 'files' | 'parsed'>, edits: Edits): void {
-  if (templated.length === 0 || edits.size === 0) return
-  const defaultDeny = [...files].flatMap(([path, text]) => (path.startsWith('zz-') ? text : []))
-  const rules = [...[...edits.values()].map((documents) => documents.join('')), ...defaultDeny].join('---\n')
-  throw badRequest(
-    `${joinWithLimit(templated)} is a template, so no file was changed; add these rules to it:\n${rules.trimEnd()}`,
-  )
 }

@@ -11,19 +11,24 @@ import { connectsTo, hasEndIn, maxCopyBytes } from '#policies/assessment/copied-
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { setDenialsOf } from '#policies/decisions/denied-sets'
 import { acceptanceOfSpared, sparedLinesOf } from '#policies/decisions/spared-sets'
-import { exceptionsTo } from '#policies/decisions/stated-patterns'
+import { patternsWith } from '#policies/decisions/stated-patterns'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import { podEndsOf } from '#policies/patterns/pattern'
+import { isWithinPattern } from '#policies/patterns/pattern-scope'
 import { defaultDenyLabel, defaultDenyName } from '#policies/reconcile/own-policies'
 import { closedCluster } from '#policies/store/closed-cluster'
 import { homeFileOf, parseDecisionsOf } from '#policies/store/decision-store'
 import type { Decision } from '#policies/store/decisions'
 import { printDecision, printGroupLine, printPatternDecision, printWait } from '#policies/store/decisions-text'
+import type { PatternTest } from '#policies/store/exceptions'
+import { asAllowedPattern, exceptionsAmong } from '#policies/store/exceptions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
+import { contextOfStore, isWithinByNames } from '#policies/store/relate-ends'
 import type { NamespaceInput } from '#policies/store/workspace'
-import { parseInput } from '#policies/store/workspace'
+import { parseInput, storeOf } from '#policies/store/workspace'
 
-type Copying = Pick<Assessed, 'decisions' | 'inventory' | 'unlisted' | 'workspace'>
+/** The copy must be the same with and without the cluster's workloads. Only the lines of an earlier release need them. */
+type Copying = Pick<Assessed, 'decisions' | 'workspace'> & Partial<Pick<Assessed, 'inventory' | 'unlisted'>>
 
 export type Copy = {
   /** The lines that concern a namespace, sorted and without their reasons. It is empty if there is none. */
@@ -37,15 +42,17 @@ export type Copy = {
  * With `hasEveryGuarantee`, it is the copy of 0.11.0, which has each guarantee that includes the namespace.
  */
 export function copyOf(copying: Copying, namespace: string, input: NamespaceInput, hasEveryGuarantee = false): Copy {
+  const { inventory, unlisted } = copying
   const { all, byId, patterns, waits, groups } = copying.decisions
   const ownPatterns = patterns.filter(
     (stated) =>
       stated.verb !== 'except' &&
+      !isUnexcepted(copying, stated) &&
       hasEndIn(stated.pattern, namespace) &&
       (hasEveryGuarantee || !isWatchedElsewhere(copying, stated, namespace)),
   )
   const guarantees = ownPatterns.filter(({ verb }) => verb === 'deny')
-  const exceptions = guarantees.flatMap((guarantee) => exceptionsTo(copying, guarantee))
+  const exceptions = guarantees.flatMap((guarantee) => copiedExceptionsTo(copying, guarantee))
   const ownIds = new Set(parseDecisionsOf(homeFileOf(input)).decisions.map(({ id }) => id))
   // Namespaces can share a file, and only its description says what an acceptance is about.
   const concerns = ({ id, subject }: Pick<Decision, 'id' | 'subject'>): boolean =>
@@ -69,7 +76,9 @@ export function copyOf(copying: Copying, namespace: string, input: NamespaceInpu
   ]
   const spared = setDenialsOf(copying.decisions)
     .filter((denial) => connectsTo(denial, namespace))
-    .flatMap((denial) => sparedLinesOf(copying, denial))
+    .flatMap((denial) =>
+      sparedLinesOf(copying.decisions, denial, inventory && unlisted && { ...copying, inventory, unlisted }),
+    )
     .map((set) => printDecision(acceptanceOfSpared(set)))
   if (guarantees.length + decided.length === 0) return { text: '', omitted: 0 }
   // The ids and the ends of the other lines depend on these.
@@ -99,6 +108,27 @@ function isWatchedElsewhere(
       : carrierOf(parseInput(name, input), name) !== undefined
   }
   return verb === 'deny' && !named.includes(namespace) && named.some(hasCarrier)
+}
+
+function copiedExceptionsTo(
+  { decisions: { patterns }, workspace, inventory }: Copying,
+  guarantee: StatedPattern,
+): readonly StatedPattern[] {
+  const byNames: PatternTest = (inner, outer) => isWithinByNames(contextOfStore(storeOf(workspace)), inner, outer)
+  const isWithin: PatternTest =
+    inventory === undefined ? byNames : (inner, outer) => isWithinPattern(inventory, inner, outer)
+  return exceptionsAmong(patterns, guarantee, isWithin).map((one) => asAllowedPattern(patterns, one, byNames))
+}
+
+/** In a copy, an allowed pattern is an exception to each wider guarantee. So it has none that the decisions have not made one. */
+function isUnexcepted(copying: Copying, stated: StatedPattern): boolean {
+  if (stated.verb !== 'allow' || stated.isException) return false
+  const context = contextOfStore(storeOf(copying.workspace))
+  return patternsWith(copying, 'deny').some(
+    (guarantee) =>
+      isWithinByNames(context, stated.pattern, guarantee.pattern) &&
+      !copiedExceptionsTo(copying, guarantee).includes(stated),
+  )
 }
 
 /** Returns a copy with all of `required`, and with as many `others` as fit. It is empty if not even those fit. */
@@ -141,3 +171,9 @@ const metasByNamespace = memoize(({ networkPolicies, ciliumPolicies }: Cluster) 
     ({ namespace }) => namespace,
   ),
 )
+
+/** A merge that keeps both sides of a conflict can change the order of the lines, and repeat one. */
+export function hasSameLines(first: string, second: string): boolean {
+  const linesOf = (copy: string): string => [...new Set(copy.trim().split('\n'))].sort().join('\n')
+  return linesOf(first) === linesOf(second)
+}

@@ -20,6 +20,8 @@ import {
 import type { ListedItem } from '#policies/items/item'
 import { statedGroupsOf } from '#policies/needs/group-calls'
 import { isPrediction, type Need, needTitle } from '#policies/needs/need'
+import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
+import { editDecisionFiles, editDecisions, joinPaths, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { includesPods, isStated, type LabeledPods } from '#policies/record/pod-groups'
 import { anyNamespace } from '#policies/record/required-labels'
 import type { Decision } from '#policies/store/decisions'
@@ -33,17 +35,9 @@ import { allowPermits, changeLines, heldNamespacesOf } from './change-lines'
 import type { ChosenGroups } from './choose-groups'
 import type { Choices } from './choose-items'
 import { chooseRules } from './choose-rules'
-import {
-  type DecisionId,
-  type Edited,
-  editDecisionFiles,
-  editDecisions,
-  inEveryFile,
-  joinPaths,
-  removeDecisions,
-} from './edit-workspace'
 import type { Listing } from './find-item'
 import { followAcceptances } from './follow-acceptances'
+import { inEveryFile } from './in-every-file'
 import { rejectBrokenGuarantees } from './keep-guarantees'
 import { asOnlyForGroup, withGroupsOfDenial, withGroupsOfEnds, withScopesOf } from './line-groups'
 import { endedWideAcceptances } from './open-questions'

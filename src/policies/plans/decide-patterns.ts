@@ -13,14 +13,18 @@ import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { isUnexplained } from '#policies/items/irregularity'
 import { allowingRules } from '#policies/items/rule-parts'
 import { type Need, namespacesOf, needTitle } from '#policies/needs/need'
-import { opensNamespace, type Pattern, type PatternEnd, podEndsOf } from '#policies/patterns/pattern'
+import { isExactPattern, opensNamespace, type Pattern, podEndsOf } from '#policies/patterns/pattern'
+import { isNarrower } from '#policies/patterns/pattern-scope'
 import { problemOfServer } from '#policies/reach/check-names'
+import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
+import { editDecisions, joinPaths } from '#policies/reconcile/edit-workspace'
 import type { Judging } from '#policies/standing/judging'
-import { printPatternDecision, printQuestion } from '#policies/store/decisions-text'
+import { printPatternLine, printQuestion } from '#policies/store/decisions-text'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
+import { statePattern } from '#policies/store/pattern-decisions'
 import type { Choices } from './choose-items'
+import type { ChosenPatterns } from './choose-patterns'
 import { choosePatterns, whyUnwritable } from './choose-patterns'
-import { type DecisionLine, type Edited, editDecisions, joinPaths } from './edit-workspace'
 import { needOfId } from './find-item'
 import { rejectBrokenGuarantees } from './keep-guarantees'
 import { removePatternAccess } from './remove-pattern-access'
@@ -48,10 +52,11 @@ export function decidePatterns(
   for (const stated of remove)
     take((stated.places.length > 0 ? withdrawPattern : removePatternAccess)(current(), stated, assess))
   const added = [...deny, ...except, ...allow].filter(({ places }) => places.length === 0)
+  const implied = impliedExceptions(current(), { allow, deny })
   take(
     editDecisions(
       edited.workspace,
-      added.flatMap((stated) => linesOfPattern(current(), stated)),
+      [...added, ...implied].flatMap((stated) => linesOfPattern(current(), stated)),
     ),
   )
   // The rules of an exception work only once the deny policies leave it out.
@@ -91,6 +96,26 @@ export function decidePatterns(
   }
 }
 
+/** A pattern that this command allows is an exception to each wider guarantee, and so is each stated one inside a new guarantee. */
+function impliedExceptions(
+  assessment: ClusterAssessment,
+  { allow, deny }: Pick<ChosenPatterns, 'allow' | 'deny'>,
+): readonly StatedPattern[] {
+  const added = deny.filter(({ places }) => places.length === 0)
+  const pairs = [
+    ...allow.flatMap((stated) =>
+      [...patternsWith(assessment, 'deny'), ...added].map((guarantee) => ({ stated, guarantee })),
+    ),
+    ...added.flatMap((guarantee) => patternsWith(assessment, 'allow').map((stated) => ({ stated, guarantee }))),
+  ]
+  return pairs
+    .filter(({ stated, guarantee }) => isNarrower(assessment.inventory, stated.pattern, guarantee.pattern))
+    .map(({ stated: { pattern, reason }, guarantee }) =>
+      statePattern({ verb: 'except', pattern, guarantee: guarantee.pattern, reason }),
+    )
+    .filter(({ id }) => !assessment.decisions.patterns.some((stored) => stored.id === id))
+}
+
 /** Gives these namespaces the rules of the allowed patterns that they lack, as when their default deny is written. */
 export function writeStoredPatterns(given: ClusterAssessment, namespaces: readonly string[], assess: Assessor): Edited {
   let edited: Edited = { workspace: given.workspace, paths: new Map() }
@@ -116,7 +141,7 @@ export function linesOfPattern(
   const pattern = stated.guarantee ?? stated.pattern
   const names = [...new Set(podEndsOf(pattern).map(({ namespace }) => namespace))]
   const held = names.filter((name) => !isGlob(name) && isHeld(assessment, name))
-  const line = printPatternDecision(stated)
+  const line = printPatternLine(stated)
   const own = held.map((namespace) => ({ namespace, line }))
   const spansNamespaces = names.length > 1 || names.some(isGlob)
   if (held.length > 0 && (stated.verb === 'allow' || !spansNamespaces)) return own
@@ -141,7 +166,7 @@ function needsRuleAgain(
  */
 function questionLines(before: ClusterAssessment, pattern: Pattern): readonly DecisionLine[] {
   // Those inside an open namespace are listed without a line, like the ones that come later.
-  if (isExact(pattern) || opensNamespace(pattern)) return []
+  if (isExactPattern(pattern) || opensNamespace(pattern)) return []
   return [...before.clusterNeeds.all.values()].flatMap((need) => {
     const namespaces = namespacesOf(need).filter((name) => isHeld(before, name))
     const [home] = namespaces
@@ -159,24 +184,9 @@ function isUndecided(assessment: ClusterAssessment, namespace: string, need: Nee
   return !hasRule && !isDeniedByUser(view, need) && isUnexplained(view, need)
 }
 
-function isExact({ client, server, ports }: Pattern): boolean {
-  const isOne = (end: PatternEnd): boolean =>
-    end.kind === 'range'
-      ? [32, 128].includes(end.prefix.length)
-      : end.kind === 'name'
-        ? !isGlob(end.name)
-        : end.kind !== 'labels' && end.kind !== 'internet'
-  return (
-    isOne(client) &&
-    isOne(server) &&
-    ports?.ranges !== 'any' &&
-    ports?.ranges.every(({ from, to }) => from === to) === true
-  )
-}
-
 /** Returns the ids of the waits whose connections these patterns name exactly. Whoever states one has answered for it. */
 function waitsAnsweredBy(assessment: ClusterAssessment, stated: readonly StatedPattern[]): readonly string[] {
-  const exact = stated.filter(({ pattern }) => isExact(pattern))
+  const exact = stated.filter(({ pattern }) => isExactPattern(pattern))
   if (exact.length === 0) return []
   const isStated = (need: Need): boolean => exact.some(({ pattern }) => overlapsNeed(assessment, pattern, need))
   return waitingItems(assessment)

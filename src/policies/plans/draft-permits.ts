@@ -16,7 +16,6 @@ import type { Assessed } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
 import { newPod } from '#policies/reach/candidate-pods'
 import { populationOf } from '#policies/reach/population'
-import { dnsTitle } from '#policies/reconcile/rule-comments'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { PolicyKind } from '#policies/record/policy-name'
@@ -28,7 +27,6 @@ import type { PeerRule } from '#policies/rules/peer-rules'
 import { addRule } from '#policies/rules/rule-draft'
 import { allowDns, allowTunnelAddresses, rulesForDns } from '#policies/rules/standard-rules'
 import type { WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
-import { itemId } from '#policies/store/item-id'
 import type { Permit } from '#policies/store/permits'
 import { namespaceOfPermit, permitsOfLine } from '#policies/store/permits'
 import { draftsForPods, endsOfRulePeer } from './drafted-ends'
@@ -90,10 +88,6 @@ export function permitsForDns(
   const drafts = draftsForPods(view.namespace, subject.pods)
   allowDns(rulesForDns({ ...view.inventory, kind, view: clusterOptionsOf(view.context).view }, client), [drafts])
   return permitsOfDrafts(view, drafts, { direction: 'egress', kind, facts })
-}
-
-export function factsOfDns(namespace: string): LineFacts {
-  return { verb: 'allow', id: itemId('denied', namespace, dnsTitle), title: dnsTitle, by: 'platform' }
 }
 
 function permitsOfDrafts(

@@ -5,7 +5,6 @@ import { normalizeName } from '#objects/model/name-policy'
 import type { LabelSelector } from '#objects/model/selector'
 import type { AccessEnd } from '#policies/access/access'
 import { everyAddressExcept } from '#policies/access/access'
-import { fitPublicBlocks } from '#policies/compile/permit-forms'
 import { theInternet } from '#policies/needs/address-ranges'
 import type { PolicyKind } from '#policies/record/policy-name'
 import { endsOfDraft } from '#policies/rules/draft-access'
@@ -13,6 +12,7 @@ import type { RulePeer } from '#policies/rules/rule-draft'
 import type { WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
 import { emptyRuleDrafts } from '#policies/rules/workload-drafts'
 import type { CompilePlatform } from '#policies/store/platform'
+import { fitPublicBlocks } from '#policies/store/platform'
 
 export function draftsForPods(namespace: string, selector: LabelSelector): WorkloadRuleDrafts {
   return emptyRuleDrafts({

@@ -5,10 +5,10 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { rejectedPoliciesOf } from '#policies/assessment/rejected-policies'
 import { deletedFile } from '#policies/files/policy-manifest'
+import type { Edited } from '#policies/reconcile/edit-workspace'
 import { isReviewFile } from '#policies/store/decisions'
 import type { Workspace } from '#policies/store/workspace'
 import { checkRules, rejectAdmittedDenials, rejectLostPermits } from './check-edit'
-import type { Edited } from './edit-workspace'
 import { storeAccess } from './store-access'
 
 /** Returns the files to write. It throws unless their rules have the access of the lines, apart from hand edits. */
@@ -31,7 +31,7 @@ export function finishWrite(given: ClusterAssessment, after: ClusterAssessment, 
     rejectLostPermits(before, view)
     rejectAdmittedDenials(before, view)
   }
-  return withoutUnchanged(given.workspace, storeAccess(views, edited))
+  return withoutUnchanged(given.workspace, storeAccess(given.workspace, written, views, edited))
 }
 
 /** One step of a command can undo the edit of another. */

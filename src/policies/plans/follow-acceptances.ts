@@ -4,8 +4,9 @@ import { directions } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { openItems } from '#policies/items/codes/rule-open'
+import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
+import { editDecisions, joinPaths, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { printDecision } from '#policies/store/decisions-text'
-import { type DecisionId, type Edited, editDecisions, joinPaths, removeDecisions } from './edit-workspace'
 
 /** An accepted rule stays accepted. The edit from `before` to `after` must add only rules that the user has chosen. */
 export function renewAcceptances(

@@ -8,17 +8,11 @@ import { waitOf } from '#policies/decisions/waits'
 import { idOfWideAcceptance, undecidedItems } from '#policies/items/codes/connection-undecided'
 import type { ListedItem } from '#policies/items/item'
 import { homeOf, isRecorded, type Need, namespacesOf, needTitle } from '#policies/needs/need'
+import type { DecisionId, DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
+import { editDecisionFiles, editDecisions, joinPaths } from '#policies/reconcile/edit-workspace'
 import { noDecisions } from '#policies/store/decisions'
 import { printDecision, printQuestion, removeDecisionLines, removeQuestionLines } from '#policies/store/decisions-text'
 import type { Choices } from './choose-items'
-import {
-  type DecisionId,
-  type DecisionLine,
-  type Edited,
-  editDecisionFiles,
-  editDecisions,
-  joinPaths,
-} from './edit-workspace'
 import { findAllowedItem, findDecidedItem, type Listing } from './find-item'
 
 /**

@@ -16,6 +16,7 @@ import { ownerOfPod } from '#policies/record/pod-owners'
 import type { PeerRule } from '#policies/rules/peer-rules'
 import { anyProtocol, type PolicyPort, type RulePeer } from '#policies/rules/rule-draft'
 import { rulesOfSeenService } from '#policies/rules/seen-rules'
+import { maxListedPorts } from '#policies/store/lines/expand-stated'
 
 export type PatternRules = { readonly rules: readonly PeerRule[]; readonly needsCilium: boolean }
 
@@ -51,8 +52,6 @@ export function portsOfRule({ inventory }: Pick<Assessed, 'inventory'>, pattern:
     ),
   )
 }
-
-const maxListedPorts = 4
 
 function peersOfEnd(
   view: Pick<Assessed, 'context' | 'inventory' | 'policyIndex'>,

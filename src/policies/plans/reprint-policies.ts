@@ -15,18 +15,17 @@ import { viewOf } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
 import { isStillDecided, withStatedGroups } from '#policies/assessment/written-rules'
 import type { Compilation } from '#policies/compile/compile'
-import { hasMark } from '#policies/files/older-rules'
 import { compiledRuleOf, compileWithout } from '#policies/reconcile/compile-files'
+import type { Edited } from '#policies/reconcile/edit-workspace'
 import { canBePrintedAnew } from '#policies/reconcile/find-edits'
 import type { WrittenRule } from '#policies/reconcile/own-policies'
 import { rulesOfPolicy } from '#policies/reconcile/own-policies'
 import { placeRules } from '#policies/reconcile/place-rules'
-import { dnsTitle } from '#policies/reconcile/rule-comments'
+import { isCompiledComment } from '#policies/reconcile/rule-comments'
 import type { NamespaceLines } from '#policies/store/permits'
 import { withFacts } from '#policies/store/permits'
 import { markedAccessIn, policiesInFiles } from '#policies/store/workspace'
 import { changeLines, heldNamespacesOf } from './change-lines'
-import type { Edited } from './edit-workspace'
 import { followAcceptances } from './follow-acceptances'
 
 const prefix = 'reprint '
@@ -84,11 +83,7 @@ function rejectEdited(view: Assessed, policy: EditablePolicy, compiled: Compilat
   const queries = dnsAccessOf(view, view.namespace).flatMap(accessIn)
   const isOwn = (rule: WrittenRule): boolean =>
     marked.has(rule.source) || compiledRuleOf(compiled, rule) !== undefined || within([rule], queries).length > 0
-  if (
-    rulesOfPolicy(policy).every(isOwn) &&
-    canBePrintedAnew(targetOfView(view), policy, (comment) => comment === dnsTitle || hasMark(comment))
-  )
-    return
+  if (rulesOfPolicy(policy).every(isOwn) && canBePrintedAnew(targetOfView(view), policy, isCompiledComment)) return
   throw badRequest(
     `no file was changed, because ${printRef(refOf(policy.meta))} has been edited by hand; keep either side of its conflict, and repeat the decisions of the other with --allow`,
   )

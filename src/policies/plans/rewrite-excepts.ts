@@ -3,8 +3,9 @@
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { sharedExceptItems } from '#policies/items/codes/rule-except'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { joinPaths } from '#policies/reconcile/edit-workspace'
 import { changeLines } from './change-lines'
-import { type Edited, joinPaths } from './edit-workspace'
 import { renewAcceptances } from './follow-acceptances'
 
 export function isRewrite(assessment: ClusterAssessment, id: string): boolean {

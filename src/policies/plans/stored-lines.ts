@@ -2,23 +2,24 @@
 
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
-import { accessIn, namespaceOfEnd } from '#policies/access/access'
+import type { AccessEnd } from '#policies/access/access'
+import { namespaceOfEnd } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
-import { within } from '#policies/access/beyond'
 import { type Assessed, isHeld } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
 import { hasServingRule, isStillDecided } from '#policies/assessment/written-rules'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import { compileFiles } from '#policies/reconcile/compile-files'
-import { answering } from '#policies/store/answers'
+import { withEvidence } from '#policies/reconcile/rule-evidence'
+import { answering, meetsDenial } from '#policies/store/answers'
 import type { StoredFile } from '#policies/store/decision-store'
 import { homeFileOf, parseAccessOf } from '#policies/store/decision-store'
 import type { NamespaceLines } from '#policies/store/permits'
 import { joinLines, linesInNamespace, withFacts } from '#policies/store/permits'
-import { accessFileOf } from '#policies/store/workspace'
-import { adoptRules } from './adopt-rules'
+import { accessFileOf, isConverted } from '#policies/store/workspace'
 import { missingDenialLines } from './denial-lines'
+import { adoptRules } from './upgrade/adopt-rules'
 
 /** Returns the lines from which the policies were last compiled. Files of an earlier release get theirs from their rules. */
 export function storedLinesOf(view: Assessed): NamespaceLines {
@@ -28,7 +29,9 @@ export function storedLinesOf(view: Assessed): NamespaceLines {
   return getOrAdd(known(parsed)(file), namespace, () => {
     const { namespaces, olderNamespaces = [], lines } = parseAccessOf(file)
     if (!namespaces.includes(namespace)) return adoptRules(view, undefined)
-    return olderNamespaces.includes(namespace) ? adoptRules(view, lines) : linesInNamespace(lines, namespace)
+    return olderNamespaces.includes(namespace)
+      ? adoptRules(view, lines)
+      : withEvidence(view, linesInNamespace(lines, namespace))
   })
 }
 
@@ -40,7 +43,7 @@ export const currentLinesOf = memoize((view: Assessed): NamespaceLines => {
   const { decisions } = view
   const deleted = new Set(
     unlistedWaitsOf(view, stored).flatMap((line) =>
-      hasClientFiles(view, line) && !isDenied(view, line) ? line.id : [],
+      hasOlderClientFiles(view, line) && !isDenied(view, line) ? line.id : [],
     ),
   )
   const answered = answering(decisions.access.lines, decisions.waits)
@@ -74,9 +77,12 @@ function unlistedWaitsOf({ decisions }: Assessed, { permits, notes }: NamespaceL
   return joinLines([{ permits: permits.filter(({ facts }) => isUnlisted(facts)), notes: notes.filter(isUnlisted) }])
 }
 
-/** A wait is in the decisions of its client's namespace. A review without those cannot tell that it is over. */
-function hasClientFiles({ assessment }: Assessed, { clients }: AccessLine): boolean {
-  return clients.flatMap((end) => namespaceOfEnd(end) ?? []).every((namespace) => isHeld(assessment, namespace))
+/** In an earlier format, a wait is in the decisions of its client's namespace, and deleting it there allows the connection. */
+function hasOlderClientFiles({ assessment, workspace }: Assessed, { clients, servers }: AccessLine): boolean {
+  const namespacesAt = (ends: readonly AccessEnd[]): readonly string[] =>
+    ends.flatMap((end) => namespaceOfEnd(end) ?? [])
+  const [home = ''] = namespacesAt([...clients, ...servers])
+  return namespacesAt(clients).every((namespace) => isHeld(assessment, namespace)) && !isConverted(workspace, home)
 }
 
 /** The denial of a set has another id than its wait, and withdraws the client's line. */
@@ -84,9 +90,7 @@ function isDenied({ decisions }: Assessed, line: AccessLine): boolean {
   const { id, waitId = id } = line
   if ([id, waitId].some((one) => decisions.byId.get(one)?.verb === 'deny')) return true
   if (linesWithId(decisions, id).some(({ verb, direction }) => verb !== 'deny' && direction !== 'ingress')) return false
-  const denied = decisions.access.lines.filter(({ verb }) => verb === 'deny').flatMap(accessIn)
-  const waiting = accessIn({ ...line, direction: undefined })
-  return within(denied, waiting).length > 0 || within(waiting, denied).length > 0
+  return meetsDenial(line, decisions.access.lines)
 }
 
 function isCurrentNote(view: Assessed, stored: NamespaceLines, note: AccessLine): boolean {

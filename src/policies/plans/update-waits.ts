@@ -13,13 +13,15 @@ import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { canWait, hasId, type Item, type ListedItem, offersOf } from '#policies/items/item'
 import { setsOfItem } from '#policies/items/sets-of-item'
 import { isPrediction, type Need, namespacesOf } from '#policies/needs/need'
+import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
+import { editDecisionFiles, editDecisions, joinPaths } from '#policies/reconcile/edit-workspace'
 import { titleOfDecision } from '#policies/store/decisions'
-import { printDecision, printWait, removeDecisionLines, removeWaitLines } from '#policies/store/decisions-text'
+import { printDecision, printWait, removeDecisionLines } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
 import { changeLines } from './change-lines'
 import { type Choices, missingItemError, reasonsOf } from './choose-items'
 import { subjectOfNeed } from './decision-lines'
-import { type DecisionLine, type Edited, editDecisionFiles, editDecisions, joinPaths } from './edit-workspace'
+import { withoutWaits } from './end-waits'
 import { findAllowedItem, findDecidedItem, type Listing, needOfId } from './find-item'
 import { withAnswers, withoutAnswers, withWaits } from './wait-lines'
 
@@ -156,12 +158,14 @@ function confirmationLines({ items, assessment }: Listing, choices: Choices): re
 
 function endWaits(before: Listing, after: ClusterAssessment, choices: Choices): Edited {
   const { decisions, workspace } = after
-  if (decisions.waits.length === 0) return { workspace, paths: new Map() }
+  // The line of a denied wait is gone by now.
+  const waiting = before.assessment.decisions.waits.length > 0 ? before.assessment : after
+  if (waiting.decisions.waits.length === 0) return { workspace, paths: new Map() }
   // Whoever restores a waiting connection, as after its server has moved, has not answered for it.
   const isRepair = (id: string): boolean =>
     choices.allow?.includes(id) === true && before.items.some((item) => item.kind === 'denied' && hasId(item, id))
   const ids = (choices.answers ?? []).filter((id) => !isRepair(id))
-  const needs = ids.flatMap((id) => answeredNeeds(before, id)).filter((need) => waitOf(after, need) !== undefined)
+  const needs = ids.flatMap((id) => answeredNeeds(before, id)).filter((need) => waitOf(waiting, need) !== undefined)
   const hasLostRules = (id: string): boolean => {
     const lines = linesOfWait(before.assessment.decisions, id)
     return (
@@ -178,11 +182,10 @@ function endWaits(before: Listing, after: ClusterAssessment, choices: Choices): 
   const acceptances = needs.flatMap((need) =>
     after.verdictOf(need).kind === 'denied' ? idOfNeed(need, 'fragile') : [],
   )
-  return editDecisionFiles(
-    workspace,
-    answered.length === 0 ? [] : [...workspace.keys()].map((namespace) => ({ namespace })),
-    (text) => text && removeDecisionLines(removeWaitLines(text, answered), acceptances),
-  )
+  const ended = withoutWaits(after, answered)
+  const homes = acceptances.length === 0 ? [] : [...workspace.keys()].map((namespace) => ({ namespace }))
+  const removed = editDecisionFiles(ended.workspace, homes, (text) => text && removeDecisionLines(text, acceptances))
+  return { workspace: removed.workspace, paths: joinPaths(ended.paths, removed.paths) }
 }
 
 /**

@@ -12,7 +12,7 @@ import { teamsOf } from '#policies/items/teams'
 import type { Need } from '#policies/needs/need'
 import type { Wait } from '#policies/store/decisions'
 import type { NamespaceLines } from '#policies/store/permits'
-import { withFacts } from '#policies/store/permits'
+import { withChangedFacts } from '#policies/store/permits'
 import { hasSharedLabels } from './denial-lines'
 import { notesOfNeed } from './unruled-lines'
 
@@ -82,6 +82,7 @@ export function withAnswers(
           reason: reasons.get(waitId) ?? reason,
           answeredBy: view.owner,
           hasSharedLabels: false,
+          subjects: undefined,
         }
       : undefined,
   )
@@ -92,15 +93,4 @@ export function withoutAnswers(lines: NamespaceLines, ids: readonly string[]): N
   return withChangedFacts(lines, ({ by, id, waitId = id }) =>
     by === 'answer' && ids.includes(waitId) ? { by: 'id', answeredBy: undefined } : undefined,
   )
-}
-
-function withChangedFacts(
-  lines: NamespaceLines,
-  change: (facts: LineFacts) => Partial<LineFacts> | undefined,
-): NamespaceLines {
-  const changed = <Facts extends LineFacts>(facts: Facts): Facts => {
-    const fields = change(facts)
-    return fields === undefined ? facts : { ...facts, ...fields }
-  }
-  return { permits: withFacts(lines.permits, changed), notes: lines.notes.map(changed) }
 }

@@ -14,15 +14,16 @@ import { setOfLine } from '#policies/decisions/denied-sets'
 import { idsOfAccess } from '#policies/decisions/ids'
 import { linesOfWait, linesWithId } from '#policies/decisions/stored-ends'
 import { presentTimeOf, waitOf } from '#policies/decisions/waits'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { editDecisions, joinPaths } from '#policies/reconcile/edit-workspace'
 import type { Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
-import { printDecision, removeWaitLines } from '#policies/store/decisions-text'
+import { printDecision } from '#policies/store/decisions-text'
 import { changeLines, heldNamespacesOf } from './change-lines'
 import type { Choices } from './choose-items'
 import { reasonsOf } from './choose-items'
 import { linesOfDeniedSet, lineWithDenial } from './denial-lines'
-import type { Edited } from './edit-workspace'
-import { editDecisionFiles, editDecisions, joinPaths } from './edit-workspace'
+import { withoutWaits } from './end-waits'
 import { needOfId } from './find-item'
 import { followAcceptances } from './follow-acceptances'
 import { applyWithdrawals } from './withdraw-rules'
@@ -80,8 +81,8 @@ export function withdrawByLine(
     ...assessment.decisions.waits.filter(({ id }) => waitIds.has(id)),
     ...recordedWaitsIn(assessment, inside),
   ].map(titleOfDecision)
-  const homes = answered.length === 0 ? [] : [...withdrawn.workspace.keys()].map((namespace) => ({ namespace }))
-  const ended = editDecisionFiles(withdrawn.workspace, homes, (text) => text && removeWaitLines(text, answered))
+  const ended =
+    answered.length === 0 ? withdrawn : withoutWaits(choices.assess(withdrawn.workspace, assessment.judged), answered)
   const stored = editDecisions(ended.workspace, decisions)
   return { workspace: stored.workspace, paths: joinPaths(withdrawn.paths, ended.paths, stored.paths) }
 }

@@ -88,7 +88,12 @@ export function applyWithdrawals(view: Assessed, lines: NamespaceLines, all: rea
   const idsOf = (permits: readonly Permit[]): ReadonlySet<string> =>
     new Set(permits.flatMap(({ facts }) => (facts.lookups === undefined ? facts.id : [])))
   const [had, has] = [idsOf(lines.permits), idsOf(kept)]
-  const denials = all.flatMap(({ denials: own = [] }) => own)
+  // The line that replaces that of a denial still stores its decision.
+  const subjectsOf = ({ id, title }: AccessLine): AccessLine['subjects'] =>
+    lines.notes.find((note) => note.verb === 'deny' && note.id === id && note.title === title)?.subjects
+  const denials = all.flatMap(({ denials: own = [] }) =>
+    own.map((line) => ({ ...line, subjects: line.subjects ?? subjectsOf(line) })),
+  )
   const isWithdrawn = ({ id, verb, waitId = id }: AccessLine): boolean =>
     verb === 'deny'
       ? denials.some((denial) => denial.id === id)

@@ -19,9 +19,10 @@ import { directoryOf } from '#policies/files/plain-home'
 import { deletedFile } from '#policies/files/policy-manifest'
 import { isPods, printEnd } from '#policies/patterns/pattern'
 import type { Edits } from '#policies/reconcile/edit-policy'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { editPolicies } from '#policies/reconcile/edit-workspace'
 import { unlist } from '#policies/reconcile/list-in-kustomization'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
-import { type Edited, editPolicies } from './edit-workspace'
 
 export function cannotEnforce(pattern: string, reason: string): Error {
   return badRequest(`no file was changed, because the guarantee '${pattern}' cannot be enforced: ${reason}`)
@@ -64,7 +65,8 @@ export function writeDenyPolicies(assessment: ClusterAssessment, guarantee: Stat
   const risk = findPlatformRisk({ cluster, kind, pattern, rules: draft.rules, seesClusterIps })
   if (risk !== undefined) throw cannotEnforce(text, risk)
 
-  return editPolicies(assessment, [chooseHome(assessment, guarantee)], (view, edits) => {
+  return editPolicies(assessment.workspace, [chooseHome(assessment, guarantee)], (folder, edits) => {
+    const view = viewOf(assessment, folder.namespace)
     const old = filesOfGuarantee(view, text)
     const directory = directoryFor(view, old)
     const printed = printDenyFiles(guarantee, kind, draft.rules).map(([name, own]) => [directory + name, own] as const)
@@ -78,7 +80,8 @@ export function writeDenyPolicies(assessment: ClusterAssessment, guarantee: Stat
 }
 
 export function deleteDenyPolicies(assessment: ClusterAssessment, pattern: string): Edited {
-  return editPolicies(assessment, namespacesWithFiles(assessment, pattern).slice(0, 1), (view, edits) => {
+  return editPolicies(assessment.workspace, namespacesWithFiles(assessment, pattern).slice(0, 1), (folder, edits) => {
+    const view = viewOf(assessment, folder.namespace)
     for (const path of filesOfGuarantee(view, pattern)) deleteFile(view, path, edits)
   })
 }

@@ -12,7 +12,7 @@ import type { NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, hasDefaultDeny, isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { cutsOfPattern, namespacesWithRulesOf } from '#policies/assessment/stated-cuts'
 import { denialsAround } from '#policies/decisions/decided-needs'
-import { overlapsNeed } from '#policies/decisions/stated-patterns'
+import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { describeCut } from '#policies/items/codes/pattern-denied'
 import { openItems } from '#policies/items/codes/rule-open'
 import { wideItems } from '#policies/items/codes/rule-wide'
@@ -23,6 +23,8 @@ import { needTitle } from '#policies/needs/need'
 import { isPods, type Pattern, printPattern } from '#policies/patterns/pattern'
 import { joinRanges } from '#policies/patterns/port-sets'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
+import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
+import { editDecisions, joinPaths, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { noDecisions } from '#policies/store/decisions'
 import { printDecision } from '#policies/store/decisions-text'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
@@ -32,9 +34,8 @@ import { overridesNamespaces } from '#policies/trial/affected-policies'
 import { allowPermits, changeLines, withdrawIds } from './change-lines'
 import { checkEdit } from './check-edit'
 import { draftPermits, rejectUnchosen } from './draft-permits'
-import type { DecisionId } from './edit-workspace'
-import { type Edited, editDecisions, inEveryFile, joinPaths, removeDecisions } from './edit-workspace'
 import { followAcceptances, withdrawnAcceptances } from './follow-acceptances'
+import { inEveryFile } from './in-every-file'
 import { endedWideAcceptances } from './open-questions'
 import { rulesOfPattern } from './pattern-rules'
 
@@ -87,7 +88,10 @@ export function withdrawPattern(before: ClusterAssessment, stated: StatedPattern
   const narrowed = followAcceptances(before, withdrawIds(before, [stated.id]), assess)
   const between = assess(narrowed.workspace, before.judged)
   const ended = [...narrowed.paths.keys()].flatMap((namespace) => endedAcceptances(before, between, namespace))
-  const lines = inEveryFile(before, stated.id)
+  // Its exceptions end with it, so that a typed line cannot use them later.
+  const exceptions =
+    stated.verb === 'allow' ? patternsWith(before, 'except').filter(({ text }) => text === stated.text) : []
+  const lines = [stated, ...exceptions].flatMap(({ id }) => inEveryFile(before, id))
   const { workspace, paths } = removeDecisions(narrowed.workspace, [
     ...lines,
     ...ended,
@@ -114,7 +118,7 @@ function endedAcceptances(
 }
 
 /** Returns the permits that a pattern needs in these namespaces, whatever other decisions admit. */
-function permitsOfPattern(
+export function permitsOfPattern(
   assessment: ClusterAssessment,
   stated: StatedPattern,
   namespaces: readonly string[],

@@ -20,6 +20,7 @@ import { packNames } from './pack-names'
 import { withPlainLabels } from './print-order'
 import type { PolicyContent } from './print-policy'
 import { printOwnPolicy } from './print-policy'
+import { sourceComment } from './rule-comments'
 import { syncWaveAnnotation } from './sync-wave'
 import type { PrintedKind, ReconcileTarget } from './target'
 
@@ -83,7 +84,8 @@ function identityOf(
     const [kind = '', name = ''] = home.workload.split('/')
     const isClosed = directions.some(view.surroundings.hasDefaultDeny)
     return {
-      name: policyName({ kind, name }),
+      // A policy of an earlier release can lack the annotation that names its workload.
+      name: kind === 'Policy' ? name : policyName({ kind, name }),
       annotations: { [workloadAnnotation]: home.workload, ...(!isClosed && { [additionAnnotation]: 'true' }) },
     }
   }
@@ -119,7 +121,7 @@ function createPolicy(view: ReconcileTarget, edits: Edits, policy: NewPolicy): v
   for (let count = 2; isTaken(name); count++) name = `${policy.name}-${count}`
   const labels = { 'app.kubernetes.io/managed-by': 'portolan', ...(prefix !== '' && { [defaultDenyLabel]: 'true' }) }
   const metadata = { name, namespace, labels, ...(Object.keys(annotations).length > 0 && { annotations }) }
-  const text = printOwnPolicy({ ...policy, namespace, addsLabels }, { header, metadata })
+  const text = printOwnPolicy({ ...policy, namespace, addsLabels }, { header: [sourceComment, ...header], metadata })
   // The copy of the decisions needs a block. With one form from the start, a merge never has the key twice.
   const asBlock = syncWaveAnnotation in annotations && setAnnotation(text, [], decisionsAnnotation, undefined)
   edits.set(fileOf(name), [asBlock || text])

@@ -12,12 +12,13 @@ import type { Compilation } from '#policies/compile/compile'
 import { parseNode } from '#policies/files/edit-yaml'
 import { splitDocuments } from '#policies/files/parse-policies'
 import { findPolicyPlace } from '#policies/files/policy-files'
+import { unwrapComments } from '#policies/files/wrapped-comments'
 import { emptyRuleComment } from '#policies/rules/render-cilium-policy'
 import { compiledRuleOf } from './compile-files'
 import type { WrittenRule } from './own-policies'
 import { isUnlocked, rulesOfPolicy } from './own-policies'
 import { withoutActions } from './print-policy'
-import { commentsOfRule } from './rule-comments'
+import { commentsOfRule, sourceComment } from './rule-comments'
 import type { ReconcileTarget } from './target'
 
 /** True if the `spec` has only compiled rules, and only the fields and the comments that Portolan prints. */
@@ -59,11 +60,11 @@ function isPlainBlock(spec: string): boolean {
 }
 
 function commentsIn(text: string): readonly string[] {
-  return [...text.matchAll(/(?:^|\s)#(.*)/gm)].map(([, comment = '']) => comment.trim())
+  return [...unwrapComments(text).matchAll(/(?:^|\s)#(.*)/gm)].map(([, comment = '']) => comment.trim())
 }
 
 function isOfPrinter(comment: string): boolean {
-  return /^rule [\da-f]{4}$/.test(comment) || comment === emptyRuleComment
+  return /^rule [\da-f]{4}$/.test(comment) || comment === emptyRuleComment || comment === sourceComment
 }
 
 const specFields = ['podSelector', 'endpointSelector', 'policyTypes', 'ingress', 'egress']

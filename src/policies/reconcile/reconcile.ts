@@ -9,7 +9,7 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { refOf } from '#objects/model/meta'
 import type { Access } from '#policies/access/access'
 import { allowedBy } from '#policies/access/access-line'
-import type { EditablePolicy } from '#policies/access/access-of'
+import type { EditablePolicy, RuleAccess } from '#policies/access/access-of'
 import { beyond, isSameEnd, within } from '#policies/access/beyond'
 import { isOneAddress } from '#policies/access/index-access'
 import type { Compilation } from '#policies/compile/compile'
@@ -22,7 +22,7 @@ import { compiledRuleOf, compileFiles, compileWithout } from './compile-files'
 import { createDefaultDeny, createPolicies } from './create-policy'
 import type { Edits } from './edit-policy'
 import { endAdditions } from './end-additions'
-import type { WrittenRule } from './own-policies'
+import type { FileView, WrittenRule } from './own-policies'
 import { beyondRules, isUnlocked, rulesOfPolicy, writtenRulesOf } from './own-policies'
 import { groupByPolicy, placeRules } from './place-rules'
 import { removeParts } from './remove-parts'
@@ -55,14 +55,22 @@ export function reconcile(view: ReconcileTarget, change: LinesChange, edits: Edi
     .flatMap((policy) => rulesOfPolicy(policy))
     .filter((rule) => !after.rules.has(keyOfPlaced(rule)))
   const stale = new Set([...findStale(view, { before, after }), ...findRefitted(written, before, change), ...unlisted])
-  const removed = new Set(
-    accessOfPaths(
-      view,
-      change.parts.filter(({ except }) => except === undefined),
-    ),
-  )
+  const removed = removedByParts(view, change.parts)
   const remaining = written.filter((rule) => !stale.has(rule) && !removed.has(rule.source))
   const added = findMissing({ before, after }, { written, remaining }, change.allowed, view.platform)
+  applyDifference(view, { ...change, before, after, stale, added }, edits)
+}
+
+/** The rules that a write deletes and adds, and the outputs of the compiler that explain the other rules. */
+export type RuleDifference = Outputs &
+  Pick<LinesChange, 'reprinted' | 'closes' | 'parts'> & {
+    readonly stale: ReadonlySet<WrittenRule>
+    readonly added: readonly CompiledRule[]
+  }
+
+export function applyDifference(view: ReconcileTarget, change: RuleDifference, edits: Edits): void {
+  const { before, after, stale, added } = change
+  const removed = removedByParts(view, change.parts)
   const { byPolicy, byDefaultDeny, unplaced } = placeRules(view, added, change.closes)
   const partsByPolicy = groupBy(change.parts, ({ policy }) => printRef(policy))
   const homeless = [...unplaced]
@@ -94,6 +102,15 @@ export function reconcile(view: ReconcileTarget, change: LinesChange, edits: Edi
   for (const { kind, rules } of groupByPolicy(view, homeless)) createPolicies(view, edits, kind, rules)
   if (change.closes.length > 0) endAdditions(view, edits)
   replaceWave(view, { from: waveOf(before), to: wave }, edits)
+}
+
+function removedByParts(view: FileView, parts: readonly ClosedPath[]): ReadonlySet<RuleAccess> {
+  return new Set(
+    accessOfPaths(
+      view,
+      parts.filter(({ except }) => except === undefined),
+    ),
+  )
 }
 
 type Outputs = { readonly before: Compilation; readonly after: Compilation }

@@ -3,10 +3,10 @@
 import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { LineFacts } from '#policies/access/access-line'
+import { accessFile } from '#policies/access/access-line'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
-import { bulkNote, markOf } from '#policies/files/older-rules'
-
-export const dnsTitle = 'cluster DNS'
+import { bulkNote, hasMark, markOf } from '#policies/files/older-rules'
+import { dnsTitle } from '#policies/store/end-titles'
 
 export function commentsOfRule({ permits, lookup }: CompiledRule): readonly string[] {
   if (permits.length === 0 || lookup !== undefined) return [dnsTitle]
@@ -20,3 +20,10 @@ const commentOfLine = memoize(({ id, title, by, seen, reason }: LineFacts): stri
   const notes = [by === 'bulk' && bulkNote, reason !== undefined && `reason: ${reason}`].filter(Boolean)
   return [subject, markOf(id), ...notes].join(' ')
 })
+
+/** True for a comment that Portolan has written for some version of a line. */
+export function isCompiledComment(comment: string): boolean {
+  return comment === dnsTitle || hasMark(comment)
+}
+
+export const sourceComment = `Compiled from ${accessFile}. Edit that file, and run: portolan policy compile`

@@ -1,5 +1,6 @@
 /** What a write needs to know about one namespace. It has no flows and no pods. */
 
+import { invariant } from '#base/invariant'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { NamePolicyKind } from '#objects/model/policy-kinds'
 import type { EditablePolicy } from '#policies/access/access-of'
@@ -7,7 +8,8 @@ import type { PolicyFiles } from '#policies/files/parse-policies'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import type { PolicyKind } from '#policies/record/policy-name'
 import type { PolicyPlatform } from '#policies/store/platform'
-import { lastingPoliciesIn } from '#policies/store/workspace'
+import type { Workspace } from '#policies/store/workspace'
+import { lastingPoliciesIn, parseInput, rootOf } from '#policies/store/workspace'
 
 /** The policy files of one namespace. */
 export type PolicyFolder = {
@@ -55,4 +57,11 @@ export function policiesOfFolder({
   namespace,
 }: Pick<PolicyFolder, 'parsed' | 'namespace'>): readonly EditablePolicy[] {
   return lastingPoliciesIn(parsed, namespace)
+}
+
+/** The workspace must have that namespace. */
+export function folderOf(workspace: Workspace, namespace: string): PolicyFolder {
+  const input = workspace.get(namespace)
+  invariant(input !== undefined, `the workspace has the namespace ${namespace}`)
+  return { namespace, root: rootOf(input), files: input.files, parsed: parseInput(namespace, input) }
 }

@@ -5,8 +5,9 @@ import { directions, podsIn } from '#policies/access/access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
 import { changeLines } from '#policies/plans/change-lines'
-import { factsOfDns, permitsForDns, rejectUnchosen } from '#policies/plans/draft-permits'
-import type { Edited } from '#policies/plans/edit-workspace'
+import { permitsForDns, rejectUnchosen } from '#policies/plans/draft-permits'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { factsOfDns } from '#policies/store/platform'
 import { rememberedDirections } from '#policies/store/workspace'
 
 /** `closed` has the directions that the review closes in each namespace, and `assumed` those whose default deny the files lack. */

@@ -5,7 +5,7 @@ import { joinWithLimit } from '#base/text'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { deletedFile } from '#policies/files/policy-manifest'
 import { reviewFinding } from '#policies/findings/review-findings'
-import type { Edited } from '#policies/plans/edit-workspace'
+import type { Edited } from '#policies/reconcile/edit-workspace'
 
 /** Such a file has the name of the namespace and the labels of the recorded pods, and nothing that Helm fills in. */
 export function chartTemplateNote(

@@ -3,7 +3,8 @@
 import { printDay } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { presentTimeOf } from '#policies/decisions/waits'
-import { type Edited, editDecisionFiles } from '#policies/plans/edit-workspace'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { editDecisionFiles } from '#policies/reconcile/edit-workspace'
 import { dateNewAcceptances } from '#policies/store/date-acceptances'
 
 /** `given` is the review before the command. Only files that the command has edited can change. */

@@ -31,11 +31,12 @@ import { checkDenyPolicies } from '#policies/plans/check-deny-policies'
 import { podsOfWord } from '#policies/plans/choose-groups'
 import { type Choices, reasonsOf } from '#policies/plans/choose-items'
 import { decidePatterns } from '#policies/plans/decide-patterns'
-import { type Edited, joinPaths } from '#policies/plans/edit-workspace'
 import { finishWrite } from '#policies/plans/finish-write'
 import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
 import { withTriedChoices } from '#policies/plans/try-choices'
 import { updateWaits } from '#policies/plans/update-waits'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { joinPaths } from '#policies/reconcile/edit-workspace'
 import type { Outcome } from './close-namespaces'
 
 type UnrecordedSetting = Choices & { readonly assess: Assessor; readonly namespace?: string | undefined }

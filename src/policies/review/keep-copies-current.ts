@@ -16,12 +16,12 @@ import { reviewFinding } from '#policies/findings/review-findings'
 import { uncopiedId, uncopiedItems } from '#policies/items/codes/decisions-uncopied'
 import type { Choices } from '#policies/plans/choose-items'
 import { reasonsOf } from '#policies/plans/choose-items'
-import { carrierOf, copyOf } from '#policies/plans/copy-decisions'
-import { editPolicies, joinPaths } from '#policies/plans/edit-workspace'
+import { carrierOf, copyOf, hasSameLines } from '#policies/plans/copy-decisions'
+import { editPolicies, joinPaths } from '#policies/reconcile/edit-workspace'
 import { writeCopy } from '#policies/reconcile/write-copy'
 import { closedCluster } from '#policies/store/closed-cluster'
 import { parseDecisions } from '#policies/store/decisions-text'
-import { parseInput } from '#policies/store/workspace'
+import { decisionsOfWorkspace, parseInput } from '#policies/store/workspace'
 import type { Outcome } from './close-namespaces'
 
 type CopyState = {
@@ -45,7 +45,9 @@ export function keepCopiesCurrent(
       : {},
   )
   const { edited } = outcome
-  const after = { ...outcome.assessment, workspace: edited.workspace }
+  // A write has moved decisions into their lines.
+  const decisions = edited.paths.size === 0 ? outcome.assessment.decisions : decisionsOfWorkspace(edited.workspace)
+  const after = { ...outcome.assessment, workspace: edited.workspace, decisions }
   const applied = after.today.policyIndex.cluster
   // Until the default deny is applied, no cluster misses its copy.
   const isMissed = ({ written, wanted, carrier }: CopyState): boolean =>
@@ -76,7 +78,7 @@ export function keepCopiesCurrent(
     ...uncopiedItems(namesOf(missing), namesOf(left.filter(({ written }) => written !== ''))),
   ]
   if (due.size === 0) return { ...outcome, items }
-  const { workspace, paths } = editPolicies(after, due.keys(), (view, edits) => {
+  const { workspace, paths } = editPolicies(after.workspace, due.keys(), (view, edits) => {
     const state = due.get(view.namespace)
     if (state !== undefined) writeCopy(view, edits, state.carrier, state.wanted)
   })
@@ -109,12 +111,6 @@ function isEditable({ workspace, judged }: ClusterAssessment, { namespace, carri
 /** Whether the command has closed the namespace, or changed a decision about it. Other namespaces keep their files. */
 function isChangedSince(given: ClusterAssessment, { namespace, wanted }: CopyState): boolean {
   return copyStateOf(given, namespace)?.wanted !== wanted
-}
-
-/** A merge that keeps both sides of a conflict can change the order of the lines, and repeat one. */
-function hasSameLines(first: string, second: string): boolean {
-  const linesOf = (copy: string): string => [...new Set(copy.trim().split('\n'))].sort().join('\n')
-  return linesOf(first) === linesOf(second)
 }
 
 /** Whether a copy has a denial, a guarantee or `--start all`. */

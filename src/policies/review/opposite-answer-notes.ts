@@ -4,11 +4,11 @@ import type { Finding } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { StoredAccess } from '#policies/access/access-line'
-import { accessFile, deniesSet, namespacesOfLine } from '#policies/access/access-line'
+import { deniesSet, namespacesOfLine } from '#policies/access/access-line'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { reviewFinding } from '#policies/findings/review-findings'
-import { decisionsFile, titleOfDecision } from '#policies/store/decisions'
+import { titleOfDecision } from '#policies/store/decisions'
 
 export function oppositeAnswerNotes({
   decisions,
@@ -25,7 +25,7 @@ export function oppositeAnswerNotes({
     if (allowed === undefined) return []
     return reviewFinding('review.opposite-answers', {
       message: `${title} was both allowed and denied, as after a merge, and the denial counts`,
-      hint: `delete the line "allow ${allowed.id}" in ${accessFile}, or else "deny ${id}" in ${decisionsFile}, and decide it again`,
+      hint: `delete ${[allowed.place, decisions.byId.get(id)?.place].filter(Boolean).join(' or ')}, and run portolan policy compile`,
     })
   })
 }

@@ -23,8 +23,10 @@ import { homeOf, namespacesOf } from '#policies/needs/need'
 import { podEndsOf } from '#policies/patterns/pattern'
 import type { Choices } from '#policies/plans/choose-items'
 import { namespacesInChoices } from '#policies/plans/choose-patterns'
-import type { Edited } from '#policies/plans/edit-workspace'
+import { rememberRemovals } from '#policies/plans/remember-removals'
 import { withAskedAllowed } from '#policies/plans/update-waits'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { joinPaths } from '#policies/reconcile/edit-workspace'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { blockedOf } from '#policies/standing/blocked'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
@@ -111,7 +113,7 @@ export function queryReviewer(context: Context, request: ClusterRequest, directo
           return { ...decided, reports: other.addAnswers(decided.outcome, decided.reports) }
         }
         if (!hasTableIds(given) && !removesUnused(given)) return review(withAskedAllowed(given))
-        const shown = review({ ...given, allow: [], deny: [], remove: [], ask: [], except: undefined })
+        const shown = review({ ...given, ...noChoices })
         const answers = expandAnswers(given, listQuestions(shown.outcome, shownReportsOf(shown)))
         if (!removesUnused(answers)) return review(withAskedAllowed(answers))
         const unusedRemoval = chooseUnused(shown, answers)
@@ -128,6 +130,8 @@ export function shownReportsOf({
 }: Pick<ClusterReview, 'reports' | 'isCluster'>): readonly NamespaceReport[] {
   return reports.filter(({ affectsStatus, written }) => !isCluster || affectsStatus || written.length > 0)
 }
+
+const noChoices = { allow: [], deny: [], remove: [], ask: [], enforce: [], except: undefined }
 
 type ClusterSetting = ClusterRequest &
   Choices &
@@ -170,11 +174,17 @@ function decideFiles(
   setting: ClusterSetting,
   decide: (files: ClusterAssessment, setting: ClusterSetting) => Outcome,
 ): Outcome {
-  return withLineChoices(given, setting, (files, others) =>
-    keepCopiesCurrent(files, { ...setting, ...others }, (choices) =>
-      decide(files, { ...setting, ...others, ...choices }),
-    ),
-  )
+  const review = (start: ClusterAssessment, own: ClusterSetting): Outcome =>
+    withLineChoices(start, own, (files, others) =>
+      keepCopiesCurrent(files, { ...own, ...others }, (choices) => decide(files, { ...own, ...others, ...choices })),
+    )
+  const outcome = review(given, setting)
+  const removals = rememberRemovals(given, outcome.assessment, outcome.edited.workspace, setting)
+  if (removals.paths.size === 0) return outcome
+  // The removed connections are items again, which only their own ids may take.
+  const { assessment, items } = review(setting.assess(removals.workspace, given.judged), { ...setting, ...noChoices })
+  const edited = { workspace: removals.workspace, paths: joinPaths(outcome.edited.paths, removals.paths) }
+  return { ...outcome, assessment, items, edited }
 }
 
 /** The other ends of the namespace's needs and patterns, if its files have their policies too. */

@@ -431,7 +431,7 @@ describe('an error changes nothing and names its place', () => {
     expect(review.files.size).toBe(0)
     review.run({ deny: [id] })
     expect(review.run({ deny: [id] }).written).toEqual([])
-    expect(() => review.run({ allow: [id] })).toThrow(/^portolan-decisions\.txt:2: .* conflicts/)
+    expect(() => review.run({ allow: [id] })).toThrow(/^portolan-access\.txt:\d+: .* conflicts/)
   })
 
   test('for a namespace without workloads', () => {

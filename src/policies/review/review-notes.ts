@@ -37,6 +37,7 @@ import type { Outcome, ReviewOptions } from './close-namespaces'
 import { earlyCallNotes } from './early-call-notes'
 import { idleConnectionNote } from './idle-connection-note'
 import { copyNotes } from './keep-copies-current'
+import { disagreementNotes } from './line-notes'
 import { missingNamesNote } from './missing-names-note'
 import { oppositeAnswerNotes } from './opposite-answer-notes'
 import { passageNotes } from './passage-notes'
@@ -96,6 +97,7 @@ export function reviewNotes(
     ...passageNotes(assessed),
     ...copyNotes(assessed),
     ...oppositeAnswerNotes(assessed),
+    ...disagreementNotes(outcome.edited, assessed),
     ...deletedClients(assessed),
     ...unreadNotes(assessed),
     ...chartTemplateNote(outcome.edited, assessed),

@@ -3,10 +3,10 @@
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { uncopiedId } from '#policies/items/codes/decisions-uncopied'
 import { type Choices, reasonsOf } from '#policies/plans/choose-items'
-import { joinPaths } from '#policies/plans/edit-workspace'
 import { finishWrite } from '#policies/plans/finish-write'
 import { fileOfWord, reprintPolicies } from '#policies/plans/reprint-policies'
 import { idsOfLinesIn, withdrawByLine } from '#policies/plans/withdraw-by-line'
+import { joinPaths } from '#policies/reconcile/edit-workspace'
 import type { Outcome } from './close-namespaces'
 
 /** `review` takes the files after `--reprint` and the withdrawals by the id of a line, and the choices that remain. */

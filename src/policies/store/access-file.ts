@@ -1,212 +1,275 @@
-/**
- * The text of `portolan-access.txt`. After `format 2`, a line is `namespace NAME`, or
- * `allow|wait|deny ID CLIENTS -> SERVERS on PORTS | KEY=VALUE ...`. The order and the repetition of lines have no meaning.
- */
+/** Parses `portolan-access.txt`, which says who may call whom. The order and the repetition of its lines have no meaning. */
 
+import { didYouMean } from '#base/closest-name'
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
-import { compareText, escapeControlCharacters } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
-import type { Direction } from '#network/policy/rules/policy-rule'
-import type { AccessEnd, AccessSet } from '#policies/access/access'
-import type { LineFacts, LineSide } from '#policies/access/access-line'
-import { type AccessLine, accessVerbs, decisionWays, type StoredAccess } from '#policies/access/access-line'
-import {
-  parseAccessEnds,
-  parseAccessSet,
-  printAccessEnd,
-  printAccessEnds,
-  printAccessSet,
-  printablePartOf,
-} from '#policies/access/access-text'
-import { maxLineLength, printQuotedField, readFields } from './line-fields'
+import { directions, namespaceOfEnd } from '#policies/access/access'
+import type { AccessLine, StoredAccess } from '#policies/access/access-line'
+import { accessVerbs } from '#policies/access/access-line'
+import type { StatedGroup } from './decisions'
+import { decisionsFile } from './decisions'
+import { parseGroupLine, rowsOf } from './decisions-text'
+import { choiceOf, parseFormat, rejectUnreadableLine, splitAtFields, splitVerb } from './line-fields'
+import { linesOfRow } from './lines/expand-row'
+import { linesOfStated, statedPatternsOf } from './lines/expand-stated'
+import type { NamespaceLine } from './lines/namespace-line'
+import { deniesByDefault, dnsLinesOf, parseNamespaceLine } from './lines/namespace-line'
+import { isOlderLine, parseOlderLine } from './lines/older-line'
+import { parsePlatformLine, unknownPlatform } from './lines/platform-line'
+import type { LineContext } from './lines/resolve-word'
+import type { Row } from './lines/row'
+import { isStatedRow, parseRow, printRow, rowOfPattern } from './lines/row'
+import { indexWorkloads, parseWorkloadLine } from './lines/workload-line'
+import type { StatedPattern } from './pattern-decisions'
+import { linesOutside } from './permits'
 
-const format = 2
+export const accessFormat = 3
 
-const header = [
-  '# The access that was decided in portolan policy review, which compiles its policies from this file. Commit both.',
-  '# After a merge conflict, keep the lines of both sides.',
-  `format ${format}`,
-]
+export type AccessFile = StoredAccess & {
+  /** Undefined for an empty file. */
+  readonly format: number | undefined
+  /** `namespaces` has only those whose lines are of the present format. */
+  readonly context: LineContext
+  readonly hasPlatform: boolean
+  readonly rows: readonly StoredRow[]
+  readonly olderRows: readonly (Annotated & { readonly line: AccessLine })[]
+  readonly patterns: readonly StatedPattern[]
+  readonly groups: readonly StatedGroup[]
+  /** The comments of the other lines, by `keyOfHead`. */
+  readonly notes: ReadonlyMap<string, Annotated>
+  /** The comments that are not directly above a line. */
+  readonly comments: readonly string[]
+}
+
+/** One line, without its remark. `comments` are the lines directly above it. */
+export type Annotated = { readonly text: string; readonly remark: string; readonly comments: readonly string[] }
+
+export type StoredRow = Annotated & {
+  readonly row: Row
+  readonly place: string
+  /** The evidence, if the comment of no rule has it. */
+  readonly seen: string | undefined
+  readonly patterns: readonly StatedPattern[]
+  readonly lines: readonly AccessLine[]
+}
+
+/** A line of the file after its verb was read. */
+type Statement = Omit<Annotated, 'remark'> & { readonly verb: string; readonly rest: string; readonly place: string }
+
+export const accessHeader = '# Who may call whom. After an edit, run: portolan policy compile'
+
+const verbs = [...accessVerbs, 'format', 'platform', 'namespace', 'group', 'workload']
 
 /** Parses the file, and throws for a line that it cannot read. `path` names the file in errors. */
-export function parseAccessFile(text: string, path: string): StoredAccess {
-  if (text.includes('\0')) throw badRequest(`${path} is not UTF-8 text; save it as UTF-8`)
-  const rows = text
-    .split(/\r\n?|\n/)
-    .map((row, index) => ({ row: row.trim(), place: `${path}:${index + 1}` }))
-    .filter(({ row }) => row !== '' && !row.startsWith('#'))
-  const versions = rows.flatMap(({ row }) => formatLine.exec(row)?.[1] ?? []).map(Number)
-  const newer = versions.find((version) => version > format)
-  if (newer !== undefined)
-    throw badRequest(`${path} has format ${newer}, and this release reads format ${format}; upgrade Portolan`)
-  if (rows.length > 0 && versions.length === 0)
-    throw badRequest(`${path} lacks the line "format ${format}"; restore the file from version control`)
-  // A merge can keep the first line of both formats.
-  const isOlder = versions.some((version) => version < format)
-  const [namespaces, olderNamespaces] = [new Set<string>(), new Set<string>()]
-  const lines: AccessLine[] = []
-  let combinations = 0
-  for (const { row, place } of rows) {
-    if (/^(?:<{7}|={7}|>{7}|\|{7})/.test(row))
-      throw badRequest(
-        `${place}: the file has a merge conflict; keep the lines of both sides, except those that a side has deleted, and delete the markers`,
-      )
-    const [, namespace, ofFormat] = /^namespace\s+(\S+)(\s+format\s+1)?$/.exec(row) ?? []
-    if (namespace !== undefined) {
-      namespaces.add(namespace)
-      if (isOlder || ofFormat !== undefined) olderNamespaces.add(namespace)
-    } else if (!formatLine.test(row)) {
-      const line = parseAccessLine(row, place)
-      combinations += line.clients.length * line.servers.length * line.ports.length
-      if (combinations > maxCombinations)
-        throw badRequest(
-          `${place}: with this line, the file has more than ${maxCombinations} combinations of a client, a server and a port; restore it from version control`,
-        )
-      lines.push(line)
-    }
+export function parseAccessFile(text: string, path: string): AccessFile {
+  const { statements, comments } = splitStatements(text, path)
+  const byVerb = groupBy(statements, ({ verb }) => verb)
+  const versions = (byVerb.get('format') ?? []).map(({ rest, place }) => parseFormat(rest, accessFormat, place))
+  if (statements.length > 0 && versions.length === 0)
+    throw badRequest(
+      `${path} lacks the line "format ${accessFormat}"; add it, or restore the file from version control`,
+    )
+  const unknown = statements.find(({ verb }) => !verbs.includes(verb))
+  if (unknown !== undefined) throw unknownVerbError(unknown)
+  const format = versions.length === 0 ? undefined : Math.max(...versions)
+  const notes = new Map<string, Annotated>()
+  const parseHeads = <Line>(
+    own: readonly Statement[],
+    parse: (statement: Statement) => { readonly line: Line; readonly remark: string },
+  ): readonly Line[] =>
+    own.map((statement) => {
+      const { line, remark } = parse(statement)
+      if (remark !== '' || statement.comments.length > 0) notes.set(keyOfHead(statement.text), { ...statement, remark })
+      return line
+    })
+  const { present, older } = splitNamespaces(byVerb.get('namespace') ?? [], versions)
+  const [platform] = parseHeads(byVerb.get('platform') ?? [], ({ rest, place }) =>
+    parsePlatformLine(rest.replace(/^\|/, ''), place),
+  )
+  const context: LineContext = {
+    platform: platform ?? unknownPlatform,
+    namespaces: joinNamespaces(parseHeads(present, ({ rest, place }) => parseNamespaceLine(rest, place))),
+    workloads: indexWorkloads(
+      parseHeads(byVerb.get('workload') ?? [], ({ rest, place }) => parseWorkloadLine(rest, place)),
+    ),
   }
-  return { namespaces: [...namespaces], olderNamespaces: [...olderNamespaces], lines }
+  const groups = parseHeads(byVerb.get('group') ?? [], ({ rest, place }) => parseGroupLine(rest, place))
+  for (const statement of byVerb.get('format') ?? []) comments.push(...statement.comments)
+  const connections = statements.filter(({ verb }) => accessVerbs.some((one) => one === verb))
+  const limit = limitCombinations()
+  const rows = connections.flatMap((statement) =>
+    isOlderLine(statement.text) ? [] : parseStoredRow(context, statement, limit),
+  )
+  const olderRows = connections.flatMap((statement) => {
+    if (!isOlderLine(statement.text)) return []
+    const line = parseOlderLine(statement.text, statement.place)
+    limit(line.clients.length * line.servers.length * line.ports.length, statement.place)
+    return { ...statement, remark: '', line }
+  })
+  const unconverted = [...older.keys()].filter((name) => !context.namespaces.has(name))
+  const namespaces = [...context.namespaces.keys(), ...unconverted]
+  const lines = [
+    ...[...context.namespaces.values()].flatMap((line) => dnsLinesOf(line, context.platform)),
+    ...rows.flatMap((row) => row.lines),
+    ...withoutConverted(
+      olderRows.map(({ line }) => line),
+      context,
+      unconverted,
+    ),
+  ]
+  return {
+    format,
+    namespaces,
+    olderNamespaces: unconverted.filter((name) => older.get(name) === 1),
+    lines,
+    context,
+    hasPlatform: platform !== undefined,
+    rows,
+    olderRows,
+    patterns: rows.flatMap(({ patterns }) => patterns),
+    groups,
+    notes,
+    comments,
+  }
 }
+
+function splitStatements(
+  text: string,
+  path: string,
+): { readonly statements: readonly Statement[]; readonly comments: string[] } {
+  if (text.includes('\0')) throw badRequest(`${path} is not UTF-8 text; save it as UTF-8`)
+  const statements: Statement[] = []
+  const [comments, above]: [string[], string[]] = [[], []]
+  for (const [index, row] of [...text.split(/\r\n?|\n/), ''].map((one) => one.trim()).entries()) {
+    const place = `${path}:${index + 1}`
+    rejectUnreadableLine(row, place)
+    if (row === '') comments.push(...above.splice(0))
+    else if (!row.startsWith('#')) statements.push({ ...splitVerb(row), text: row, place, comments: above.splice(0) })
+    else if (!isHeader(row)) above.push(row)
+  }
+  return { statements, comments }
+}
+
+function isHeader(row: string): boolean {
+  return (
+    row === accessHeader ||
+    /^# (?:The access that was decided in portolan|After a merge conflict, keep the lines)/.test(row)
+  )
+}
+
+function unknownVerbError({ verb, place }: Statement): Error {
+  if (['never', 'except', 'accept'].includes(verb))
+    return badRequest(`${place}: a line with "${verb}" writes no rule, so it belongs in ${decisionsFile}`)
+  const hint =
+    didYouMean(verb, verbs) ?? (verb === 'block' ? '; did you mean deny?' : ', as in "allow shop/web -> shop/api:8080"')
+  return badRequest(`${place}: expected allow, deny or wait at the start of the line${hint}`)
+}
+
+/** Returns the first two words of a line, which say what it is about. */
+export function keyOfHead(text: string): string {
+  return splitAtFields(text)[0].split(/\s+/, 2).join(' ')
+}
+
+/** Separates the namespaces whose lines still have an earlier format. A merge can keep the first line of two formats. */
+function splitNamespaces(
+  statements: readonly Statement[],
+  versions: readonly number[],
+): { readonly present: readonly Statement[]; readonly older: ReadonlyMap<string, number> } {
+  const ofFile = versions.includes(accessFormat) ? undefined : Math.min(...versions)
+  const older = new Map<string, number>()
+  const present = statements.filter(({ rest }) => {
+    const [, name = '', own] = /^(\S+)(?:\s+format\s+([12]))?$/.exec(rest) ?? []
+    const version = own === undefined ? ofFile : Number(own)
+    if (version !== undefined && name !== '') older.set(name, Math.min(version, older.get(name) ?? version))
+    return version === undefined || name === ''
+  })
+  return { present, older }
+}
+
+/** A merge can keep a namespace's line from before and after its default deny. */
+function joinNamespaces(lines: readonly NamespaceLine[]): ReadonlyMap<string, NamespaceLine> {
+  const closedCount = (line: NamespaceLine): number => directions.filter((one) => deniesByDefault(line, one)).length
+  return new Map(lines.toSorted((a, b) => closedCount(a) - closedCount(b)).map((line) => [line.name, line]))
+}
+
+/** An older line between two namespaces stays in the file until both are converted. It then counts only for the other one. */
+function withoutConverted(
+  lines: readonly AccessLine[],
+  { namespaces }: LineContext,
+  unconverted: readonly string[],
+): readonly AccessLine[] {
+  if (unconverted.length === 0 || namespaces.size === 0) return lines
+  const isKept = (line: AccessLine): boolean => isOfUnconverted(line, unconverted)
+  const stored = { namespaces: [...namespaces.keys(), ...unconverted], lines: lines.filter(isKept) }
+  return [...linesOutside(stored, new Set(namespaces.keys())), ...lines.filter((line) => !isKept(line))]
+}
+
+/** Only a line of format 1 has the pods of every namespace. */
+export function isOfUnconverted({ clients, servers }: AccessLine, unconverted: readonly string[]): boolean {
+  return [...clients, ...servers].some(
+    (end) => end.kind === 'pods' && unconverted.some((name) => (namespaceOfEnd(end) ?? name) === name),
+  )
+}
+
+function parseStoredRow(context: LineContext, statement: Statement, limit: Limit): StoredRow {
+  const { rest, place, comments } = statement
+  const verb = accessVerbs.find((one) => one === statement.verb) ?? 'allow'
+  const { row, remark: whole } = parseRow(verb, rest, place)
+  limit(row.clients.length * row.servers.length * (row.ports?.list.length ?? 1), place)
+  const [remark = '', seen] = whole.split(/\s*# seen: (.*)/s)
+  const text = statement.text.slice(0, statement.text.length - whole.length).trim()
+  const { patterns, lines } = expandRow(context, row, place)
+  return {
+    text,
+    remark,
+    comments,
+    row,
+    place,
+    seen,
+    patterns,
+    lines: seen === undefined ? lines : lines.map((line) => ({ ...line, seen })),
+  }
+}
+
+export function expandRow(context: LineContext, row: Row, place: string): Pick<StoredRow, 'patterns' | 'lines'> {
+  if (!isStatedRow(row)) return { patterns: [], lines: linesOfRow(context, row, place) }
+  choiceOf(row.fields, 'only', [...directions, 'both', 'none'], place)
+  const patterns = statedPatternsOf(row, place)
+  return { patterns, lines: patterns.flatMap((stated) => linesOfStated(context, stated, row.fields)) }
+}
+
+type Limit = (combinations: number, place: string) => void
 
 /** A line stands for each of its clients with each of its servers and ports, so a short file could exhaust the memory. */
-const maxCombinations = 500_000
-
-const formatLine = /^format\s+(\d+)$/
-
-const fieldKeys = [
-  'for',
-  'by',
-  'date',
-  'only',
-  'wait',
-  'owner',
-  'answered',
-  'groups',
-  'labels',
-  'reason',
-  'seen',
-  'client',
-  'server',
-  'client_group',
-  'server_group',
-  'scope',
-  'lookups',
-  'in',
-  'rule',
-  'member',
-]
-
-function parseAccessLine(row: string, place: string): AccessLine {
-  const [, word, id, text = '', rest = ''] = /^(\w+)\s+([\da-f]{8})\s([^|]+)\|(.*)$/s.exec(row) ?? []
-  const verb = accessVerbs.find((one) => one === word)
-  const access = parseAccessSet(text)
-  const fields = row.length > maxLineLength ? undefined : readFields(rest, fieldKeys)
-  const by = decisionWays.find((one) => one === fields?.get('by'))
-  const advice = 'restore the line from version control, or upgrade Portolan if a newer release wrote it'
-  if (verb === undefined || id === undefined || access === undefined || fields === undefined || by === undefined)
-    throw badRequest(`${place}: expected "allow ID CLIENTS -> SERVERS on PORTS | by=id"; ${advice}`)
-  const [date, only, scope] = [fields.get('date'), fields.get('only'), fields.get('scope')]
-  if (date !== undefined && !/^\d{4}-\d\d-\d\d$/.test(date))
-    throw badRequest(`${place}: expected a date such as 2026-12-01; ${advice}`)
-  if (only !== undefined && only !== 'ingress' && only !== 'egress')
-    throw badRequest(`${place}: expected only=ingress or only=egress; ${advice}`)
-  if ((fields.get('rule') ?? 'none') !== 'none') throw badRequest(`${place}: expected rule=none; ${advice}`)
-  if (scope !== undefined && scope !== 'member' && scope !== 'group')
-    throw badRequest(`${place}: expected scope=member or scope=group; ${advice}`)
-  const groupsAt = (key: string): readonly AccessEnd[] => {
-    const groups = fields.has(key) ? parseAccessEnds(fields.get(key) ?? '') : []
-    if (groups?.every(({ kind }) => kind === 'pods')) return groups
-    throw badRequest(`${place}: expected ${key}="NAMESPACE/LABELS"; ${advice}`)
-  }
-  const workloadAt = (key: LineSide): string | undefined => {
-    const workload = fields.get(key)
-    // It becomes the name of a file.
-    if (workload === undefined || /^\w+\/[^\s/\\]+$/.test(workload)) return workload
-    throw badRequest(`${place}: expected ${key}=KIND/NAME; ${advice}`)
-  }
-  return {
-    ...access,
-    verb,
-    id,
-    by,
-    date,
-    direction: only,
-    hasNoRule: fields.has('rule'),
-    title: fields.get('for'),
-    seen: fields.get('seen'),
-    workloads: { client: workloadAt('client'), server: workloadAt('server') },
-    memberOf: { client: groupsAt('client_group')[0], server: groupsAt('server_group')[0] },
-    scope,
-    lacksMember: fields.get('member') === 'unknown',
-    lookups: fields.get('lookups')?.split(','),
-    host: fields.get('in'),
-    waitId: fields.get('wait'),
-    owner: fields.get('owner'),
-    answeredBy: fields.get('answered'),
-    groups: groupsAt('groups'),
-    hasSharedLabels: fields.get('labels') === 'shared',
-    reason: fields.get('reason'),
+function limitCombinations(): Limit {
+  const maxCombinations = 500_000
+  let sum = 0
+  return (combinations, place) => {
+    sum += combinations
+    if (sum > maxCombinations)
+      throw badRequest(
+        `${place}: with this line, the file has more than ${maxCombinations} combinations of a client, a server and a port; restore it from version control`,
+      )
   }
 }
 
-/**
- * Prints the file with one paragraph for each client, or for each server of a client outside the cluster.
- * Two branches then change the same place only if they also edit the same workload's policy.
- */
-export function printAccessFile({ namespaces, olderNamespaces = [], lines }: StoredAccess, newline = '\n'): string {
-  const rows = [
-    ...namespaces.map((name) => ({
-      paragraph: `${name}/`,
-      text: `namespace ${name}${olderNamespaces.includes(name) ? ' format 1' : ''}`,
-    })),
-    ...lines
-      .flatMap((line) => printablePartOf(line) ?? [])
-      .map((line) => ({ paragraph: paragraphOf(line), text: printAccessLine(line) })),
-  ]
-  const paragraphs = [...groupBy(rows, ({ paragraph }) => paragraph)]
-    .sort(([first], [second]) => compareText(first, second))
-    .map(([, own]) => [...new Set(own.map(({ text }) => text))].sort())
-  return [header, ...paragraphs].map((own) => own.join(newline) + newline).join(newline)
-}
-
-function paragraphOf({ clients, servers }: AccessSet): string {
-  const ends = clients.some(({ kind }) => kind === 'pods') ? clients : servers
-  return ends.map((end) => printAccessEnd(end)).sort()[0] ?? ''
-}
-
-function printAccessLine(line: AccessLine): string {
-  const fields = printFields(line, line.direction)
-  return escapeControlCharacters(`${line.verb} ${line.id} ${printAccessSet(line)} | ${fields}`)
-}
-
-/** Returns a text that is equal for the lines that differ only in their access. */
-export const printLineFacts = memoize((facts: LineFacts): string => `${facts.verb} ${facts.id} ${printFields(facts)}`)
-
-function printFields(facts: LineFacts, direction?: Direction): string {
-  const { id, title, by, date, waitId, owner, groups = [], memberOf = {}, workloads = {}, lookups, reason } = facts
-
-  const fields = [
-    title && printQuotedField('for', title),
-    `by=${by}`,
-    date && `date=${date}`,
-    direction && `only=${direction}`,
-    facts.hasNoRule && 'rule=none',
-    waitId && waitId !== id && `wait=${waitId}`,
-    owner && printQuotedField('owner', owner),
-    facts.answeredBy && printQuotedField('answered', facts.answeredBy),
-    groups.length > 0 && printQuotedField('groups', printAccessEnds(groups)),
-    memberOf.client && printQuotedField('client_group', printAccessEnd(memberOf.client)),
-    memberOf.server && printQuotedField('server_group', printAccessEnd(memberOf.server)),
-    facts.scope && `scope=${facts.scope}`,
-    facts.lacksMember && 'member=unknown',
-    facts.hasSharedLabels && 'labels=shared',
-    lookups && printQuotedField('lookups', lookups.join()),
-    reason && printQuotedField('reason', reason),
-    workloads.client && `client=${workloads.client}`,
-    workloads.server && `server=${workloads.server}`,
-    facts.host && `in=${facts.host}`,
-    facts.seen && printQuotedField('seen', facts.seen),
-  ]
-  return fields.filter(Boolean).join(' ')
+/** Returns the text without the stated patterns and the groups that have these ids. */
+export function removeStatedLines(text: string, { rows, groups }: AccessFile, ids: readonly string[]): string {
+  const numberOf = (place: string): number => Number(place.slice(place.lastIndexOf(':') + 1))
+  const replaced = new Map<number, readonly string[]>(
+    groups.filter(({ id }) => ids.includes(id)).map(({ place }) => [numberOf(place), []]),
+  )
+  for (const { patterns, place, row } of rows) {
+    const kept = patterns.filter(({ id }) => !ids.includes(id))
+    if (kept.length < patterns.length)
+      replaced.set(
+        numberOf(place),
+        kept.map(({ pattern }) => printRow(rowOfPattern('allow', pattern, row.fields))),
+      )
+  }
+  if (replaced.size === 0) return text
+  const newline = text.includes('\r\n') ? '\r\n' : '\n'
+  return rowsOf(text)
+    .flatMap((row, at) => replaced.get(at + 1)?.map((line) => line + newline) ?? row)
+    .join('')
 }

@@ -1,10 +1,14 @@
 /** The decisions files of a review by their paths, each with the stored access beside it. */
 
+import { getOrAdd } from '#base/get-or-add'
 import { invariant } from '#base/invariant'
 import { memoize } from '#base/memoize'
+import type { AccessFile } from './access-file'
 import { parseAccessFile } from './access-file'
 import { accessPathOf, decisionsPathOf, isDecisionsFile } from './decisions'
+import type { DecisionsFile } from './decisions-text'
 import { parseDecisions } from './decisions-text'
+import { decisionsOfLines, joinDecisionsFiles, statementsOf } from './line-decisions'
 
 /** `text` is undefined if the file does not exist yet. `access` is the text of the stored access beside it. */
 export type StoredFile = {
@@ -109,6 +113,25 @@ export function withFiles(store: DecisionStore, files: readonly StoredFile[]): D
   return changed.length === 0 ? store : new Map([...store, ...changed])
 }
 
-export const parseDecisionsOf = memoize(({ path, text = '' }: StoredFile) => parseDecisions(text, path))
+/** Returns only what the decisions file itself has. */
+export const parseTextOf = memoize(({ path, text = '' }: StoredFile) => parseDecisions(text, path))
 
-export const parseAccessOf = memoize(({ path, access = '' }: StoredFile) => parseAccessFile(access, accessPathOf(path)))
+/** Returns the decisions of both files. */
+export const parseDecisionsOf = memoize((file: StoredFile): DecisionsFile => {
+  const access = parseAccessOf(file)
+  return joinDecisionsFiles([parseTextOf(file), statementsOf(access), decisionsOfLines(access.lines)])
+})
+
+export function parseAccessOf(file: StoredFile): AccessFile {
+  return getOrAdd(knownAccess, file, () => parseAccessFile(file.access ?? '', accessPathOf(file.path)))
+}
+
+const knownAccess = new WeakMap<StoredFile, AccessFile>()
+
+/** Returns the file with other decisions. Its access is not parsed again. */
+export function withDecisionsText(file: StoredFile, text: string | undefined): StoredFile {
+  const edited = { ...file, text }
+  const access = knownAccess.get(file)
+  if (access !== undefined) knownAccess.set(edited, access)
+  return edited
+}

@@ -1,8 +1,7 @@
 /**
- * The text of the decisions file. A line is `VERB ID [TIME] SUBJECT [| KEY=VALUE ...] [# REMARK]`, or
- * `direction NAMESPACE ingress|egress`, or `ask ID CONNECTION`, or `wait ID CONNECTION | since=DATE`, or
- * `allow|deny|except PATTERN [| KEY=VALUE ...] [# REMARK]`, or `group PODS [| reason=TEXT]`.
- * The order of the lines has no meaning. Releases before patterns refuse such a line, so none can ignore a guarantee.
+ * The text of the decisions file, and of its copy in a cluster. A line is `VERB ID [TIME] SUBJECT [| KEY=VALUE ...] [# REMARK]`,
+ * or `never|except PATTERN [| KEY=VALUE ...] [# REMARK]`. The order of the lines has no meaning.
+ * It can also have a denial, a wait, an allowed pattern, a group or a direction. A write moves those to the access file.
  */
 
 import { didYouMean } from '#base/closest-name'
@@ -19,7 +18,16 @@ import { type LabeledPods, printGroup } from '#policies/record/pod-groups'
 import type { Decision, StatedGroup, StoredDecision, Wait } from './decisions'
 import { decisionsFile, titleOfDecision } from './decisions'
 import { idOfGroup } from './item-id'
-import { maxLineLength, printQuotedField, readFields } from './line-fields'
+import {
+  parseFieldsOf,
+  parseFormat,
+  printQuotedField,
+  printWithFields,
+  readFields,
+  rejectUnreadableLine,
+  splitAtFields,
+  splitVerb,
+} from './line-fields'
 import { isOlderDecline, parseSubject } from './parse-subject'
 import type { PatternDecision, StatedPattern } from './pattern-decisions'
 import { statePattern } from './pattern-decisions'
@@ -30,14 +38,18 @@ export type DecisionsFile = {
   readonly directions: ReadonlyMap<string, readonly Direction[]>
   /** The ids of the `ask` lines. */
   readonly asked: readonly string[]
+  readonly removals: readonly Removal[]
   readonly patterns: readonly StatedPattern[]
   readonly waits: readonly Wait[]
   readonly groups: readonly StatedGroup[]
 }
 
-const releasedHeader = '# The decisions of portolan policy review. Delete a line to review its item again.'
-const header = `${releasedHeader} Deleting a wait line allows its connection.`
-const verbs = ['allow', 'deny', 'except', 'accept', 'decline', 'retire', 'ask', 'wait', 'group', 'direction']
+/** An `ask` line for a connection that a person has removed. */
+export type Removal = { readonly id: string; readonly title: string; readonly place: string }
+
+export const decisionsHeader = '# Guarantees, exceptions, accepted risks and declined offers. They write no rule.'
+export const decisionsFormat = 3
+const verbs = ['allow', 'deny', 'never', 'except', 'accept', 'decline', 'retire', 'ask', 'wait', 'group', 'direction']
 const undeclared = ' (not declared)'
 
 /** Parses a decisions file, and throws for a line with a mistake. `path` names the file in errors. */
@@ -46,27 +58,28 @@ export function parseDecisions(text: string, path: string): DecisionsFile {
   const decisions: StoredDecision[] = []
   const directions = new Map<string, Direction[]>()
   const asked: string[] = []
+  const removals: Removal[] = []
   const patterns: StatedPattern[] = []
   const waits: Wait[] = []
   const groups: StatedGroup[] = []
   const earlier = new Map<string, { readonly verb: string; readonly line: number }>()
   for (const [index, row] of text.split(/\r\n?|\n/).entries()) {
-    const { verb, rest } = splitVerb(row)
+    const { verb, rest } = splitDecisionVerb(row)
     const [id = ''] = rest.toLowerCase().split(/\s/, 1)
     const place = `${path}:${index + 1}`
-    if (row.length > maxLineLength)
-      throw badRequest(`${place}: the line has more than ${maxLineLength} characters; shorten its reason`)
+    rejectUnreadableLine(row, place)
     if (verb === '' || verb.startsWith('#')) continue
-    if (/^(?:<{7}|={7}|>{7})/.test(verb))
-      throw badRequest(
-        `${place}: the file has a merge conflict; keep the lines of both sides, except those that a side has deleted, and delete the markers`,
-      )
+    if (verb === 'format') {
+      parseFormat(rest, decisionsFormat, place)
+      continue
+    }
     if (verb === 'direction') {
       addToGroup(directions, id, parseDirection(rest, place))
       continue
     }
     if (verb === 'ask' && isId(id)) {
-      asked.push(id)
+      if (isRemoval(row)) removals.push({ id, title: withPlainArrows(splitAtFields(rest.slice(id.length))[0]), place })
+      else asked.push(id)
       continue
     }
     if (verb === 'wait') {
@@ -74,7 +87,7 @@ export function parseDecisions(text: string, path: string): DecisionsFile {
       continue
     }
     if (verb === 'group') {
-      groups.push(parseGroup(rest, place))
+      groups.push(parseGroupLine(rest, place).line)
       continue
     }
     const stated = parsePatternLine(row, place)
@@ -91,13 +104,12 @@ export function parseDecisions(text: string, path: string): DecisionsFile {
         `${place}: "${verb} ${id}" conflicts with "${first.verb} ${id}" in line ${first.line}; delete one of them`,
       )
   }
-  return { decisions, directions, asked, patterns, waits, groups }
+  return { decisions, directions, asked, removals, patterns, waits, groups }
 }
 
-/** Returns the first word in lowercase, and the rest. The review prints a guarantee with `never`, so that means `deny`. */
-function splitVerb(row: string): { readonly verb: string; readonly rest: string } {
-  const [, word = '', rest = ''] = /^(\S*)\s*(.*)/s.exec(row.trim()) ?? []
-  const verb = word.toLowerCase()
+/** A guarantee is printed with `never`. The copy in a cluster and the files of earlier releases have `deny`. */
+function splitDecisionVerb(row: string): ReturnType<typeof splitVerb> {
+  const { verb, rest } = splitVerb(row)
   return { verb: verb === 'never' ? 'deny' : verb, rest }
 }
 
@@ -118,12 +130,13 @@ function parseWait(text: string, place: string): Wait {
   }
 }
 
-function parseGroup(text: string, place: string): StatedGroup {
-  const end = text.search(/\||\s#|$/)
-  const set = parseLabeledPods(withoutQuotes(text.slice(0, end).trim()), `${place}: group`)
-  const values = readFields(text[end] === '|' ? text.slice(end + 1) : '', ['reason'])
-  if (values === undefined) throw badRequest(`${place}: expected reason="TEXT" after the bar`)
-  return { ...set, id: idOfGroup(set), reason: values.get('reason'), place }
+/** `text` follows the verb. */
+export function parseGroupLine(text: string, place: string): { readonly line: StatedGroup; readonly remark: string } {
+  const [pods, rest] = splitAtFields(text)
+  const set = parseLabeledPods(withoutQuotes(pods), `${place}: group`)
+  if (readFields(rest, ['reason']) === undefined) throw badRequest(`${place}: expected reason="TEXT" after the bar`)
+  const { values, remark } = parseFieldsOf(rest, ['reason'], place)
+  return { line: { ...set, id: idOfGroup(set), reason: values.get('reason'), place }, remark }
 }
 
 function parseDirection(text: string, place: string): Direction {
@@ -134,7 +147,7 @@ function parseDirection(text: string, place: string): Direction {
 
 /** Parses a line that states a pattern. Returns undefined for a line of another kind. */
 function parsePatternLine(row: string, place: string): StatedPattern | undefined {
-  const { verb, rest } = splitVerb(row)
+  const { verb, rest } = splitDecisionVerb(row)
   const [first = '', second = ''] = rest.split(/\s+/)
   if (verb !== 'allow' && verb !== 'deny' && verb !== 'except') return undefined
   if (isId(first) || !(looksLikePattern(first) || hasArrow(second) || second === '?')) return undefined
@@ -149,9 +162,16 @@ function parsePatternLine(row: string, place: string): StatedPattern | undefined
   if (verb === 'except') return statePattern({ verb, pattern, ...parseExceptFields(fields, place) }, [place])
   const values = readFields(fields, ['replaces', 'reason'])
   if (values === undefined) throw badRequest(`${place}: expected reason="TEXT" or replaces=ID,ID after the bar`)
-  return statePattern({ verb, pattern, reason: values.get('reason'), replaces: values.get('replaces')?.split(',') }, [
-    place,
-  ])
+  return statePattern(
+    {
+      verb,
+      pattern,
+      reason: values.get('reason'),
+      replaces: values.get('replaces')?.split(','),
+      isException: verb === 'allow',
+    },
+    [place],
+  )
 }
 
 function parseExceptFields(text: string, place: string): Pick<PatternDecision, 'guarantee' | 'reason'> {
@@ -231,7 +251,7 @@ export function printDecision(decision: Decision): string {
   return escapeControlCharacters([...words, ...(fields.length === 0 ? [] : ['|', ...fields])].join(' '))
 }
 
-function printSubject(subject: Decision['subject']): string {
+export function printSubject(subject: Decision['subject']): string {
   const addresses = typeof subject === 'string' ? [] : subject.addresses
   const title = titleOfDecision({ subject }).replaceAll(/(?<=\s)[|#]/g, '?')
   return addresses.length === 0 ? title : `${title} (at ${addresses.join(' ')})`
@@ -246,6 +266,11 @@ export function printPatternDecision({ verb, pattern, guarantee, reason, replace
   return escapeControlCharacters(
     [verb, printPattern(pattern), ...(fields.length === 0 ? [] : ['|', ...fields])].join(' '),
   )
+}
+
+/** The same for the decisions file, in which `deny` would look like the line that blocks a connection. */
+export function printPatternLine(decision: PatternDecision): string {
+  return printPatternDecision(decision).replace(/^deny /, 'never ')
 }
 
 export function printGroupLine(set: LabeledPods, reason: string | undefined): string {
@@ -266,36 +291,36 @@ export function removeWaitLines(text: string, connections: readonly string[]): s
     .join('')
 }
 
-/** Returns `text` with the `wait` lines that only `earlier` has. */
-export function withWaitLinesOf(earlier: string, text: string): string {
-  const waitsOf = (own: string): readonly string[] =>
-    rowsOf(own).flatMap((row) => (splitVerb(row).verb === 'wait' ? row.trim() : []))
-  const kept = new Set(waitsOf(text))
-  const lost = waitsOf(earlier).filter((row) => !kept.has(row))
-  return lost.length === 0 ? text : addDecisionLines(text, lost)
-}
-
 export function printQuestion(id: string, connection: string): string {
   return escapeControlCharacters(`ask ${id} ${connection}`)
 }
 
+export function printRemoval({ id, title }: Omit<Removal, 'place'>, date: string, reason: string | undefined): string {
+  return printWithFields(`ask ${id} ${title}`, { removed: date, reason })
+}
+
+function isRemoval(row: string): boolean {
+  return /\|\s*removed\s*=/.test(row)
+}
+
 export function removeQuestionLines(text: string, ids: readonly string[]): string {
   return rowsOf(text)
-    .filter((row) => !(splitVerb(row).verb === 'ask' && ids.includes(idOf(row))))
+    .filter((row) => !(splitVerb(row).verb === 'ask' && !isRemoval(row) && ids.includes(idOf(row))))
     .join('')
 }
 
 /** Puts each line before the first one with a greater id, so that two branches rarely change the same place. */
 export function addDecisionLines(text: string | undefined, lines: readonly string[]): string {
-  const old = text || header
+  const old = text || decisionsHeader
   const rows = rowsOf(old).map((row) => row.replace(/\r?\n?$/, ''))
-  if (rows[0] === releasedHeader && lines.some((line) => splitVerb(line).verb === 'wait')) rows[0] = header
   for (const line of lines) {
     if (rows.includes(line)) continue
     const id = idOf(line)
     let at = rows.findIndex((row) => idOf(row) > id)
     // A comment belongs to the line below it.
     while (at > 1 && rows[at - 1]?.trimStart().startsWith('#')) at--
+    const last = rows.at(-1)?.trim() ?? ''
+    if (at < 0 && last.startsWith('#') && !isDecisionsHeader(last)) rows.push('')
     rows.splice(at < 0 ? rows.length : at, 0, line)
   }
   const newline = old.includes('\r\n') ? '\r\n' : '\n'
@@ -318,10 +343,17 @@ export function rowsOf(text: string): readonly string[] {
 }
 
 function idOf(row: string): string {
-  const { verb, rest } = splitVerb(row)
-  if (verb === 'group') return parseGroup(rest, decisionsFile).id
+  const { verb, rest } = splitDecisionVerb(row)
+  if (verb === 'group') return parseGroupLine(rest, decisionsFile).line.id
   const id = ['deny', 'accept', 'decline', 'retire', 'ask', 'wait'].includes(verb)
     ? /^\w+/.exec(rest)?.[0].toLowerCase()
     : undefined
   return parsePatternLine(row, decisionsFile)?.id ?? id ?? ''
 }
+
+/** True for the first line that Portolan writes, also in an earlier format. */
+export function isDecisionsHeader(row: string): boolean {
+  return row === decisionsHeader || row.startsWith(olderDecisionsHeader)
+}
+
+export const olderDecisionsHeader = '# The decisions of portolan policy review.'

@@ -97,6 +97,8 @@ export type Decisions = {
   readonly denials: readonly Denial[]
   /** The ids of the connections that a wider rule has admitted before the user decided them. */
   readonly asked: ReadonlySet<string>
+  /** The ids and the titles of the connections that a person has removed. No choice in bulk takes them again. */
+  readonly removed: ReadonlySet<string>
   readonly patterns: readonly StatedPattern[]
   readonly waits: readonly Wait[]
   /** The widest comes first. */
@@ -120,6 +122,7 @@ export function indexDecisions(
   return {
     all,
     asked: new Set(asked),
+    removed: new Set(),
     waits,
     groups: [...new Map(groups.map((group) => [group.id, group])).values()].sort(
       (a, b) =>

@@ -2,6 +2,9 @@
 
 import { cacheRecent } from '#base/cache-recent'
 import { sha256Hex } from '#base/hash'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import type { Access } from '#policies/access/access'
+import { printAccess } from '#policies/access/access-text'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import { printGroup } from '#policies/record/pod-groups'
 
@@ -28,3 +31,13 @@ export function idOfGroup(set: LabeledPods): string {
 }
 
 export const dnsProxyId = itemId('fragile', '', 'dns proxy')
+
+/** `direction` is that of the namespaces' pods, and `port` has its protocol, as in `9102/TCP`. */
+export function idOfBaselineKey(direction: Direction, peerKey: string, port: string): string {
+  return itemId('fragile', '', `baseline ${direction} ${peerKey} ${port}`)
+}
+
+/** The id of a rule for which no decision is known. */
+export function idOfAdopted(rule: Access): string {
+  return itemId('denied', '', printAccess(rule))
+}

@@ -7,7 +7,7 @@ import type { PolicyFiles } from '#policies/files/parse-policies'
 import { directoryOf } from '#policies/files/plain-home'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import type { StoredFile, StoredInput } from './decision-store'
-import { parseDecisionsOf, storedInputOf } from './decision-store'
+import { parseAccessOf, parseDecisionsOf, storedInputOf } from './decision-store'
 import { accessPathOf, decisionsFile, decisionsPathOf, isMisnamedDecisionsFile, isReviewFile } from './decisions'
 import type { NamespaceInput } from './workspace'
 import { parseInput, rootOf } from './workspace'
@@ -27,7 +27,7 @@ export function inputsInMemory(texts: PolicyFiles, directory: string | undefined
   const keys = [...new Set([...texts.keys()].filter(isReviewFile).map(decisionsPathOf))]
   const below = keys.map((key) => ({ file: open(key), isOwn: true }))
   const misnamedDecisions = misnamed.map((key) => root + key)
-  const fileCount = keys.filter((key) => texts.has(key)).length
+  const fileCount = keys.length
   return (namespace, reading) => {
     const input = { files, directory, ...reading }
     const places = placesOfDecisions(namespace, input)
@@ -63,12 +63,14 @@ export function chooseDecisionsFile(search: CandidateFiles): {
   const { directories, fileIn, root, fileCount, isShared = () => false } = search
   const hasHome = (directory: string): boolean => {
     const file = fileIn(directory)
-    return file.text !== undefined && !(file === root && isOnlyShared(file, fileCount))
+    return (file.text ?? file.access) !== undefined && !(file === root && isOnlyShared(file, fileCount))
   }
   const own = directories.filter((directory) => !isShared(directory))
   const nearest = directories.find(hasHome)
   const home = fileIn(own.find(hasHome) ?? own[0] ?? nearest ?? directories[0] ?? '')
-  return home.text !== undefined || nearest === undefined ? { home } : { home, replaced: fileIn(nearest) }
+  return (home.text ?? home.access) !== undefined || nearest === undefined
+    ? { home }
+    : { home, replaced: fileIn(nearest) }
 }
 
 /** True if the file at the root has only patterns, and is one of several. It then does not take the decisions of single namespaces. */
@@ -79,7 +81,7 @@ function isOnlyShared(file: StoredFile, fileCount: number): boolean {
   return (
     parsed !== undefined &&
     parsed.patterns.length + parsed.groups.length > 0 &&
-    parsed.decisions.length + parsed.directions.size === 0
+    parsed.decisions.length + parsed.directions.size + parseAccessOf(file).namespaces.length === 0
   )
 }
 

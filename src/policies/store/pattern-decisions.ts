@@ -14,6 +14,10 @@ export type PatternDecision = {
   readonly reason?: string | undefined
   /** The ids of the connections whose own rules it has replaced. They get those back when it is removed. */
   readonly replaces?: readonly string[] | undefined
+  /** Set if its line only repeats that of another directory. */
+  readonly isInherited?: boolean | undefined
+  /** Set for an `allow` line of a decisions file. Unlike a line of the access file, it is an exception to each wider guarantee. */
+  readonly isException?: boolean | undefined
 }
 
 /** Several files can have the same pattern. `places` are their lines. */
@@ -38,6 +42,8 @@ export function joinPatterns(all: readonly StatedPattern[]): readonly StatedPatt
       ...same[0],
       reason: same.find(({ reason }) => reason !== undefined)?.reason,
       replaces: same.flatMap(({ replaces = [] }) => replaces),
+      isInherited: same.every(({ isInherited }) => isInherited),
+      isException: same.some(({ isException }) => isException),
       places: same.flatMap(({ places }) => places),
     }))
     .sort((a, b) => compareText(a.text, b.text))

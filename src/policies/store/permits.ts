@@ -6,10 +6,9 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Access, AccessPort } from '#policies/access/access'
 import { accessIn, directions, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
 import type { AccessLine, LineFacts, StoredAccess } from '#policies/access/access-line'
-import { isNote, namespacesOfLine } from '#policies/access/access-line'
+import { isNote, keyOfFacts, namespacesOfLine } from '#policies/access/access-line'
 import { printAccess } from '#policies/access/access-text'
 import { joinAccess } from '#policies/access/join-access'
-import { printLineFacts } from './access-file'
 
 /** One peer of a line on one of its ports, in the policies of one end. */
 export type Permit = Access & {
@@ -21,7 +20,7 @@ export type Permit = Access & {
 /** `notes` are the lines from which no rule is compiled: the denials, and the connections that other policies admit. */
 export type NamespaceLines = { readonly permits: readonly Permit[]; readonly notes: readonly AccessLine[] }
 
-/** Returns the part of some lines of format 2 that concerns one namespace. */
+/** Returns the part of some lines that concerns one namespace. */
 export function linesInNamespace(lines: readonly AccessLine[], namespace: string): NamespaceLines {
   const own = linesWithEndIn(lines, namespace)
   return {
@@ -60,7 +59,7 @@ export function namespaceOfPermit(permit: Pick<Permit, 'client' | 'server' | 'di
 
 /** Returns few lines that have exactly these permits. */
 export function linesOfPermits(permits: readonly Permit[]): readonly AccessLine[] {
-  return [...groupBy(permits, ({ facts }) => printLineFacts(facts)).values()].flatMap((same) =>
+  return [...groupBy(permits, ({ facts }) => `${keyOfFacts(facts)} ${facts.seen}`).values()].flatMap((same) =>
     joinAccess(same).map((set) => {
       // An end outside the cluster has no policies.
       const isBetweenPods = [set.clients, set.servers].every((ends) => ends.some(({ kind }) => kind === 'pods'))
@@ -108,4 +107,20 @@ export function linesOutside({ namespaces, lines }: StoredAccess, names: Readonl
       return isKept ? [{ ...line, [side]: subjects, direction }] : []
     })
   })
+}
+
+export function withFurtherPermits(lines: NamespaceLines, permits: readonly Permit[]): NamespaceLines {
+  const known = new Set(lines.permits.map((permit) => keyOfPermit(permit)))
+  return { ...lines, permits: [...lines.permits, ...permits.filter((permit) => !known.has(keyOfPermit(permit)))] }
+}
+
+export function withChangedFacts(
+  lines: NamespaceLines,
+  change: (facts: LineFacts) => Partial<LineFacts> | undefined,
+): NamespaceLines {
+  const changed = <Facts extends LineFacts>(facts: Facts): Facts => {
+    const fields = change(facts)
+    return fields === undefined ? facts : { ...facts, ...fields }
+  }
+  return { permits: withFacts(lines.permits, changed), notes: lines.notes.map(changed) }
 }

@@ -3,18 +3,18 @@
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import { badRequest } from '#diagnosis/context/query-error'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import type { Access } from '#policies/access/access'
-import { type AccessLine, namespacesOfLine } from '#policies/access/access-line'
+import type { AccessLine } from '#policies/access/access-line'
 import { type EditablePolicy, editablePoliciesIn } from '#policies/access/access-of'
 import { findMarkedAccess, linesOfMarks, type MarkedAccess } from '#policies/files/older-rules'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
 import { withoutTrials } from '#policies/trial/list-trials'
-import { answering, unansweredWaits } from './answers'
+import { accessFormat } from './access-file'
+import { answering, orphanedWaits, unansweredWaits } from './answers'
 import { closedCluster } from './closed-cluster'
 import type { DecisionStore, StoredFile, StoredInput } from './decision-store'
 import {
@@ -24,12 +24,16 @@ import {
   ownFilesOf,
   parseAccessOf,
   parseDecisionsOf,
+  parseTextOf,
   storedInputOf,
   withFiles,
 } from './decision-store'
 import type { Decisions, Wait } from './decisions'
 import { accessPathOf, decisionsFile, indexDecisions } from './decisions'
 import type { DecisionsFile } from './decisions-text'
+import { olderDecisionsHeader } from './decisions-text'
+import { decisionsOfLines, joinDecisionsFiles, statementsOf } from './line-decisions'
+import { rejectLostDecisions } from './lost-decisions'
 import type { NamespaceLines } from './permits'
 import { joinLines, linesOutside } from './permits'
 
@@ -96,28 +100,32 @@ export function withStoredFiles(workspace: Workspace, files: readonly StoredFile
 /** Throws if a decisions file of the input, or the access beside it, is broken. It does not join them, which takes far longer. */
 export function rejectBrokenDecisions({ store }: NamespaceInput): void {
   const files = [...inheritedFilesOf(store), ...ownFilesOf(store)]
-  for (const file of files) parseDecisionsOf(file)
+  for (const file of files) parseTextOf(file)
   for (const file of files) parseAccessOf(file)
 }
 
 export function decisionsOfWorkspace(workspace: Workspace): Decisions {
   const inputs = [...workspace.values()]
   const [own, inherited] = [ownFilesOf(storeOf(workspace)), inheritedFilesOf(storeOf(workspace))]
-  const decisions = joinDecisions([
-    ...inherited.map((file) => forEveryCluster(parseDecisionsOf(file))),
-    ...own.map(parseDecisionsOf),
-  ])
   const staged = [...workspace.keys()].filter((namespace) => workspace.get(namespace)?.staged !== undefined)
   const stagedIn = groupBy(staged, (namespace) => accessFileOf(workspace, namespace)?.path)
-  // The queries that the DNS proxy passes are part of another line's connection.
-  const lines = [
-    ...inherited.flatMap((file) => parseAccessOf(file).lines),
+  const ownLines = [
     ...own.flatMap((file) => linesOutside(parseAccessOf(file), new Set(stagedIn.get(file.path)))),
     ...inputs.flatMap((input) => (input.staged === undefined ? [] : linesOfStaged(input.staged))),
-  ].filter(({ lookups }) => lookups === undefined)
+  ]
+  const decisions = joinDecisions([
+    ...inherited.map((file) => forEveryCluster(parseDecisionsOf(file))),
+    ...own.flatMap((file) => [parseTextOf(file), statementsOf(parseAccessOf(file))]),
+    decisionsOfLines(ownLines),
+  ])
+  // The queries that the DNS proxy passes are part of another line's connection.
+  const lines = [...inherited.flatMap((file) => parseAccessOf(file).lines), ...ownLines].filter(
+    ({ lookups }) => lookups === undefined,
+  )
   for (const file of own) rejectLostDecisions(file, decisions, staged)
-  const waits = unansweredWaits(decisions.waits, lines)
   const namespaces = [...new Set([...own.flatMap((file) => parseAccessOf(file).namespaces), ...staged])]
+  const converted = new Set(own.flatMap((file) => [...parseAccessOf(file).context.namespaces.keys()]))
+  const waits = unansweredWaits([...decisions.waits, ...orphanedWaits(decisions, lines, converted)], lines)
   return {
     ...decisions,
     waits,
@@ -127,27 +135,6 @@ export function decisionsOfWorkspace(workspace: Workspace): Decisions {
       lines: [...lines.map(answering(lines, waits)), ...linesOfOlderWaits(workspace, waits, lines)],
     },
   }
-}
-
-/**
- * Throws if the stored access has a wait or a denial whose decisions file is missing, as when a commit has left that out.
- * The running command has replaced the lines of the `staged` namespaces.
- */
-function rejectLostDecisions(file: StoredFile, { waits, byId }: Decisions, staged: readonly string[]): void {
-  if (file.text !== undefined) return
-  const { namespaces: stored, lines } = parseAccessOf(file)
-  const namespaces = stored.filter((namespace) => !staged.includes(namespace))
-  // The decisions of the client's namespace have the line.
-  const isLost = (line: AccessLine): boolean =>
-    line.verb !== 'allow' &&
-    namespaces.includes(namespacesOfLine(line)[0] ?? '') &&
-    !byId.has(line.id) &&
-    !waits.some(({ id }) => id === (line.waitId ?? line.id))
-  const lost = lines.find(isLost)
-  if (lost !== undefined)
-    throw badRequest(
-      `${file.path} is missing, although ${accessPathOf(file.path)} has "${lost.verb} ${lost.id}"; restore or commit it, or create it empty to drop those decisions`,
-    )
 }
 
 const linesOfStaged = memoize((staged: StagedLines) => joinLines([staged]))
@@ -225,20 +212,38 @@ function forEveryCluster(file: DecisionsFile): DecisionsFile {
 
 /** Returns everything that the files decide. */
 export function decisionsOfFiles(files: readonly StoredFile[]): Decisions {
-  return joinDecisions(files.map(parseDecisionsOf))
+  const lines = files.flatMap((file) => parseAccessOf(file).lines).filter(({ lookups }) => lookups === undefined)
+  return { ...joinDecisions(files.map(parseDecisionsOf)), access: { namespaces: [], lines } }
 }
 
 function joinDecisions(files: readonly DecisionsFile[]): Decisions {
-  return indexDecisions(
-    files.flatMap(({ decisions }) => decisions),
-    files.flatMap(({ asked }) => asked),
-    files.flatMap(({ patterns }) => patterns),
-    files.flatMap(({ waits }) => waits),
-    files.flatMap(({ groups }) => groups),
-  )
+  const { decisions, asked, removals, patterns, waits, groups } = joinDecisionsFiles(files)
+  const removed = new Set(removals.flatMap(({ id, title }) => [id, title]))
+  return { ...indexDecisions(decisions, asked, patterns, waits, groups), removed }
 }
 
 /** The directions to which an earlier review has limited a namespace. It is empty if both are closed. */
 export function rememberedDirections(namespace: string, input: NamespaceInput): readonly Direction[] {
-  return ownFilesOf(input.store).flatMap((file) => parseDecisionsOf(file).directions.get(namespace) ?? [])
+  return ownFilesOf(input.store).flatMap((file) =>
+    [parseTextOf(file), statementsOf(parseAccessOf(file))].flatMap((one) => one.directions.get(namespace) ?? []),
+  )
+}
+
+/** True if the lines of a namespace are stored in the present format. */
+export function isConverted(workspace: Workspace, namespace: string): boolean {
+  const file = accessFileOf(workspace, namespace)
+  return file !== undefined && parseAccessOf(file).context.namespaces.has(namespace)
+}
+
+/** Returns the access files that a write has converted from an earlier format. */
+export function convertedPathsOf(given: Workspace, workspace: Workspace): readonly string[] {
+  return ownFilesOf(storeOf(workspace)).flatMap((file) => {
+    const old = storeOf(given).get(file.path)?.file
+    if (old === undefined || old === file || (old.text ?? old.access) === undefined) return []
+    // No earlier release has written the new file of an overlay, or one that a person has typed.
+    if (old.access === undefined && !old.text?.includes(olderDecisionsHeader)) return []
+    return parseAccessOf(old).format !== accessFormat && parseAccessOf(file).format === accessFormat
+      ? accessPathOf(file.path)
+      : []
+  })
 }

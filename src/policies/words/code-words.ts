@@ -10,6 +10,7 @@ import { maxTrialDays } from '#policies/trial/trial-marks'
 import { wordExceedingRule, wordReplacedClient, wordReplacedWorkload } from './access-words'
 import { wordNotUnderstood } from './account-words'
 import { wordContradiction, wordRefusedStart } from './breach-words'
+import { wordUncompiled } from './changed-line-words'
 import { wordRemovedDenyPolicies } from './deny-words'
 import { wordUnreadSource } from './download-words'
 import { note } from './fact-words'
@@ -273,10 +274,11 @@ const wordings: Wordings = {
         : 'Go on. Those pods can then call anything.',
   }),
   'deny-policy-removed': wordRemovedDenyPolicies,
+  'line-uncompiled': wordUncompiled,
   'denial-lost': ({ denials }) => ({
     facts: [
       why(`the review no longer reads that file, in which you blocked ${joinWithLimit(denials, 3)}`),
-      fix('move those lines into the decisions file that is read now, or delete them'),
+      fix('move those lines into the file that is read now, or delete them'),
     ],
   }),
   'denial-untested': ({ example }) => ({

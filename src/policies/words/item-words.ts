@@ -1,6 +1,5 @@
 /** Puts an item into words: a line for each fact, and one for each choice. */
 
-import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import type { Period } from '#flows/directory'
 import { printDay } from '#flows/instant'
@@ -12,6 +11,7 @@ import { wordEffect, wordRisk } from './choice-words'
 import { wordSituation } from './code-words'
 import { wordFact } from './fact-words'
 import type { ChoiceLine, FactLine, ItemBlock } from './layout'
+import { wordPlaces } from './place-words'
 
 export type AnyItem = ReviewItem<ChangeSituation>
 
@@ -89,15 +89,6 @@ function wordLock(rules: readonly RulePlace[]): readonly FactLine[] {
     { label: 'Rule', text: `only you can remove it, because ${lock}` },
     { label: 'Rule', text: 'delete the whole rule with its last peer or port, because an empty list allows all' },
   ]
-}
-
-export function wordPlaces(rules: readonly RulePlace[]): string {
-  const places = [...groupBy(rules, ({ file, policy }) => file ?? policy).values()].map((same) => {
-    const [{ policy, path, file }] = same
-    const lines = [...new Set(same.map(({ line = 0 }) => line))].sort((a, b) => a - b)
-    return file === undefined ? `${path} of the applied ${policy}` : `${file}:${lines.slice(0, 6).join()}`
-  })
-  return joinWithLimit(places, 3)
 }
 
 const [minDays, maxDays] = [3, 21]

@@ -12,15 +12,16 @@ import type { ChangeSummary } from '#policies/change/summarize-change'
 import type { DenialResult } from '#policies/review/checked-denials'
 import { layOutAccount, wordUnjudged } from './account-words'
 import { layOutStillAllowed, wordOpened, wordStillOpen } from './allowed-words'
+import { layOutLineSteps, wordLiftedDenials, wordOneEnded } from './changed-line-words'
 import { wordUnprovenDenials } from './denial-words'
 import { layOutDownload } from './download-words'
-import { wordPlaces } from './item-words'
 import { besideClosed, layOutAccess, wordUnexplained } from './lay-out-access'
 import { layOutItem } from './lay-out-items'
 import { type Block, field, gap } from './layout'
 import { wordEntrances } from './loss-words'
 import { layOutChangedPatterns, wordWeakenedGuarantees } from './pattern-words'
 import { counted, dayOf, firstLines } from './phrases'
+import { wordPlaces } from './place-words'
 import { wordRenderScope } from './render-words'
 import { layOutDeclaredRepair } from './repair-words'
 import {
@@ -49,6 +50,8 @@ export type ChangeLayout = {
   /** Repeats the review without its base and its decisions. */
   readonly command: string
   readonly base: string
+  /** The reviewed directory, for the commands that edit its lines. */
+  readonly directory?: string | undefined
 }
 
 export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonly Block[] {
@@ -66,6 +69,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
   const unjudged = wordUnjudged(change.account, stopped)
   return [
     verdictBlock(status, [
+      ...wordLiftedDenials(change),
       ...(isUnrecorded ? ['No traffic was checked.'] : []),
       ...wordCuts(cuts),
       ...wordLostDns(items),
@@ -106,6 +110,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     ...field('Rendered', wordRenderScope(change.renderScope)),
     ...findings.flatMap((finding) => field('Warning', wordFinding(finding))),
     ...layOutDownload(`${layout.command}${shellCommand` --base ${layout.base}`}`, layout.unreadHosts ?? []),
+    ...layOutLineSteps(change, layout.directory),
     ...layOutNextSteps(items, layout),
   ]
 }
@@ -207,6 +212,7 @@ function layOutSummary(
     )
   return [
     ...layOutChangedPatterns(summary.patterns),
+    ...field('Fails', wordOneEnded(summary)),
     ...field(
       'Lifted',
       decisions.filter(({ change }) => change === 'removed').flatMap((one) => wordLifted(one, decisions)),

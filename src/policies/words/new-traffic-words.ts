@@ -2,9 +2,10 @@
 
 import { compareText, printBytes } from '#base/text'
 import { wordTraffic } from './fact-words'
-import { type AnyItem, wordPlaces } from './item-words'
+import type { AnyItem } from './item-words'
 import type { Block } from './layout'
 import { counted, printCount } from './phrases'
+import { wordPlaces } from './place-words'
 
 export const newTrafficHeading = 'New traffic'
 export const newTrafficHint = 'it works, and nobody has decided it'

@@ -36,7 +36,7 @@ const exceptionFix = fixWithFlags('to make an exception, repeat its --never with
 const violations = {
   files: {
     why: 'these policies allow a connection that the guarantee forbids',
-    fixes: [line('Fix', 'narrow or delete the rule, or close the open end'), exceptionFix],
+    fixes: [line('Fix', 'narrow or delete a rule that you wrote, or close the open end'), exceptionFix],
   },
   applied: {
     why: 'the applied policies allow a connection that the guarantee forbids',
@@ -82,8 +82,16 @@ export function wordViolation(violation: GuaranteeViolated): Words {
         ...line('Fix', 'if the rule is that of a group, give it to only the members that use it:'),
         command: shellCommand`--group ${pods}`,
       })),
+      ...(violation.blockable === undefined ? [] : [blockingFix(violation.blockable)]),
       ...fixes,
     ],
+  }
+}
+
+function blockingFix([client = '', server = '', directory = '']: readonly string[]): FactLine {
+  return {
+    ...fixWithFlags('to block this connection, and delete its rules:'),
+    command: shellCommand`portolan policy block ${client} ${server} ${directory}`,
   }
 }
 

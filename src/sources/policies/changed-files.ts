@@ -2,7 +2,8 @@
 
 import { compareText } from '#base/text'
 import { deletedFile } from '#policies/files/policy-manifest'
-import { changedFilesOf, type Edited } from '#policies/plans/edit-workspace'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { changedFilesOf } from '#policies/reconcile/edit-workspace'
 import { storedTextAt } from '#policies/store/decision-store'
 import { isReviewFile } from '#policies/store/decisions'
 import type { PolicyStore } from './open-policies'

@@ -5,16 +5,16 @@ import { badArgument, undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import type { StoredFile, StoreEntry } from '#policies/store/decision-store'
-import { parseDecisionsOf } from '#policies/store/decision-store'
+import { parseAccessOf, parseDecisionsOf } from '#policies/store/decision-store'
 import {
   accessPathOf,
   decisionsFile,
   decisionsPathOf,
-  isDecisionsFile,
   isMisnamedDecisionsFile,
   isReviewFile,
 } from '#policies/store/decisions'
 import { addDecisionLines, parseDecisions } from '#policies/store/decisions-text'
+import { statementsOf } from '#policies/store/line-decisions'
 import { chooseDecisionsFile } from '#policies/store/locate-decisions'
 import { dirname, join, relative, resolve } from '#system/paths'
 import { listDirectory } from '../list-directory'
@@ -65,7 +65,6 @@ export async function openDecisions(
   const listed = ignored.filter((path) => isReviewFile(path) && isRead(path))
   for (const path of listed) await rejectUnreachable(path)
   const below = [...new Set(listed.filter(isFile).map(decisionsPathOf))]
-  const decisionsCount = below.filter(isFile).length
   const lists = new Map<string, ReturnType<DecisionsFinder['all']>>()
   const rootPath = join(directory, decisionsFile)
   // The overlays that a cluster's directory deploys have their decisions outside it.
@@ -75,7 +74,7 @@ export async function openDecisions(
       isWithin(directory, definedIn) &&
       slots.some((slot) => !isWithin(directory, slot.directory)),
   )
-  const fileCount = decisionsCount + Number(deploysOthers)
+  const fileCount = below.length + Number(deploysOthers)
   const drafts = new Map<string, StoredFile>()
   const listings = new Map<string, readonly string[]>()
   const listIn = (folder: string): readonly string[] =>
@@ -87,7 +86,10 @@ export async function openDecisions(
       const paths = [...new Set(used.flatMap(directoriesOf))]
         .flatMap(listIn)
         .filter((path) => !foreignDirectories.some((one) => isWithin(one, dirname(path))))
-      return { files: paths.filter(isDecisionsFile).map(read), misnamed: paths.filter(isMisnamedDecisionsFile) }
+      return {
+        files: [...new Set(paths.filter(isReviewFile).map(decisionsPathOf))].map(read),
+        misnamed: paths.filter(isMisnamedDecisionsFile),
+      }
     },
     atRoot: () => drafts.get(rootPath) ?? read(rootPath),
     isDraft: ({ path }) => drafts.has(path),
@@ -125,7 +127,11 @@ function draftFrom(shared: StoredFile, path: string): StoredFile {
   // A mistake must be reported with the path of the file that has it.
   const isValid = undefinedOnError(() => parseDecisionsOf(shared)) !== undefined
   const rows = isValid ? (shared.text ?? '').split(/\r\n?|\n/) : []
-  const lines = rows.filter(isForOneCluster)
+  const limited = isValid ? [...statementsOf(parseAccessOf(shared)).directions] : []
+  const lines = [
+    ...rows.filter(isForOneCluster),
+    ...limited.flatMap(([name, own]) => own.map((direction) => `direction ${name} ${direction}`)),
+  ]
   return { path, text: lines.length === 0 ? undefined : addDecisionLines(undefined, lines) }
 }
 
@@ -143,11 +149,11 @@ export const directoriesOf = memoize(({ slots, definedIn }: Pick<Piece, 'slots' 
   return [...new Set([...own].flatMap((one) => [resolve(one), ...parentsOf(resolve(one))]))]
 })
 
-/** The decisions file of one directory, and the files that are probably meant as one. */
+/** The two text files of one directory, and the files that are probably meant as one. */
 function listDecisionFiles(directory: string, boundary: Boundary): readonly string[] {
   if (!boundary.contains(directory) || !isDirectory(directory)) return []
   return readdirSync(directory)
-    .filter((name) => isDecisionsFile(name) || (isMisnamedDecisionsFile(name) && !/\.(?:ya?ml|json)$/i.test(name)))
+    .filter((name) => isReviewFile(name) || (isMisnamedDecisionsFile(name) && !/\.(?:ya?ml|json)$/i.test(name)))
     .map((name) => join(directory, name))
     .filter(isFile)
 }

@@ -1,6 +1,7 @@
 /** Finds the decisions files outside a directory that apply to it, for the commands other than the review. */
 
 import { inheritedFilesOf, ownFilesOf } from '#policies/store/decision-store'
+import { accessPathOf } from '#policies/store/decisions'
 import { storeOf } from '#policies/store/workspace'
 import { relative } from '#system/paths'
 import { listDirectory } from '../list-directory'
@@ -17,7 +18,9 @@ export async function findInheritedDecisions(directory: string): Promise<readonl
   const { resolveCluster } = await import('./resolve-cluster')
   const store = storeOf((await resolveCluster(directory, { say: () => undefined })).workspace)
   const files = [...ownFilesOf(store), ...inheritedFilesOf(store)]
-  return [...new Set(files.map(({ path }) => path))].filter((path) => !isWithin(directory, path) && isFile(path))
+  return [...new Set(files.map(({ path }) => path))].filter(
+    (path) => !isWithin(directory, path) && [path, accessPathOf(path)].some(isFile),
+  )
 }
 
 /** This spares a second reading of plain manifests, and of an export, whose objects have UIDs. */

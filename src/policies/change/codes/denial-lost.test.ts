@@ -10,7 +10,7 @@ test('a change that hides a decisions file above DIR fails, unless it deletes th
     mkdirSync(path(`${side}/.git`), { recursive: true })
     write(`${side}/app/kustomization.yaml`, 'resources: [policies.yaml]\ncommonAnnotations: {team: kiln}\n')
     write(`${side}/app/policies.yaml`, read('closed/policies.yaml'))
-    write(`${side}/portolan-decisions.txt`, read('closed/portolan-decisions.txt'))
+    write(`${side}/portolan-decisions.txt`, 'deny 980ed889 kiln/glaze → 172.22.5.9:631\n')
   }
   // A plain directory reads no decisions above it.
   write('new/app/kustomization.yaml', 'resources: [policies.yaml]\n')

@@ -1,9 +1,11 @@
 /** `denial-lost`: a change stops denials from counting, although their file still has them. */
 
+import { undefinedOnError } from '#base/failure'
 import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
 import type { ListedItem } from '#policies/items/item'
-import { titleOfDecision } from '#policies/store/decisions'
+import { parseDecisionsOf } from '#policies/store/decision-store'
+import { decisionsPathOf, isDecisionsFile, titleOfDecision } from '#policies/store/decisions'
 import { hasDecisionLine } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
 import type { Change } from '../assess-change'
@@ -16,12 +18,13 @@ export function lostDenialItems({ base, head, removedDecisions }: Change): reado
     (decision) =>
       decision.verb === 'deny' &&
       head.decisions.byId.get(decision.id)?.verb !== 'deny' &&
-      hasDecisionLine(head.textOf?.(base.fileOf(decision)) ?? '', decision.id),
+      isStillWritten(base.fileOf(decision), head.textOf?.(base.fileOf(decision)), decision.id),
   )
   const [anyNamespace = ''] = head.workspace.keys()
   return [...groupBy(lost, base.fileOf)].map(([file, denials]) => ({
     id: itemId('open', '', `lost denials ${file}`),
-    namespace: [...base.workspace].find(([, input]) => input.decisionsPath.endsWith(file))?.[0] ?? anyNamespace,
+    namespace:
+      [...base.workspace].find(([, input]) => input.decisionsPath.endsWith(decisionsPathOf(file)))?.[0] ?? anyNamespace,
     kind: 'open',
     title: `${pluralize(denials.length, 'denial')} in ${file}`,
     section: 'open',
@@ -31,4 +34,10 @@ export function lostDenialItems({ base, head, removedDecisions }: Change): reado
     parts: [],
     choices: [],
   }))
+}
+
+function isStillWritten(path: string, text: string | undefined, id: string): boolean {
+  if (isDecisionsFile(path)) return hasDecisionLine(text ?? '', id)
+  const stored = undefinedOnError(() => parseDecisionsOf({ path, text: undefined, access: text }))
+  return stored?.decisions.some((decision) => decision.id === id) === true
 }

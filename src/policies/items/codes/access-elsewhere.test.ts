@@ -24,7 +24,7 @@ describe('what only the other cluster has', () => {
     const { like, closeLike, read } = await afterStaging([], {}, [], '--group', 'pay/*')
     const [offer] = (await closeLike()).questions[0].choices
     expect(await like(...offer.args)).toMatchObject({ err: '', status: 'ready', questions: [] })
-    expect(read('policies/pay/portolan-decisions.txt')).toContain('group pay/*')
+    expect(read('policies/pay/portolan-access.txt')).toContain('group pay/*')
   })
 
   test('is not offered if it would become an exception to a guarantee of this cluster', async () => {

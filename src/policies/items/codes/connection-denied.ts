@@ -8,7 +8,7 @@ import { canAllowName, canAllowPortRanges } from '#diagnosis/context/platform/pl
 import { classifyAddress } from '#flows/address'
 import { isPing } from '#policies/access/access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { denialsAround, isInDeletedSet } from '#policies/decisions/decided-needs'
+import { denialsAround, isInDeletedSet, wasRemoved } from '#policies/decisions/decided-needs'
 import { formerProxyNeeds, idOfInternetOffer } from '#policies/decisions/ids'
 import { isInDeniedNamespace } from '#policies/decisions/stored-ends'
 import { theInternet } from '#policies/needs/address-ranges'
@@ -24,13 +24,13 @@ import {
   namespacesOf,
   needTitle,
   portTitle,
-  theNodes,
   type Widening,
 } from '#policies/needs/need'
 import { countQuietDays, type Irregularity } from '#policies/needs/routine'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { type Blocked, blockedOf } from '#policies/standing/blocked'
 import { titleOfDecision } from '#policies/store/decisions'
+import { theNodes } from '#policies/store/end-titles'
 import { itemId } from '#policies/store/item-id'
 import type { ReviewSection } from '#wire/review-sections'
 import { type Choice, choice, type Risk } from '../choices'
@@ -83,7 +83,10 @@ function itemOfGroup(assessed: Assessed, group: Grouped): Item<ConnectionDenied>
   const { title, needs, widening, crowd } = group
   const traits = traitsOf(assessed, group)
   const needsOwnId = (need: Need): boolean =>
-    isInDeniedNamespace(assessed, need) || denialsAround(assessed, need).length > 0 || isInDeletedSet(assessed, need)
+    isInDeniedNamespace(assessed, need) ||
+    denialsAround(assessed, need).length > 0 ||
+    isInDeletedSet(assessed, need) ||
+    wasRemoved(assessed, need)
   const takenBy = group.needs.some(needsOwnId) ? undefined : bulkWordOf(group, traits)
   const item: Item<ConnectionDenied> = {
     ...idsOf(assessed, group, takenBy),

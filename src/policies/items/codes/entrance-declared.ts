@@ -1,7 +1,8 @@
 /** `entrance-declared`: a webhook, a route or a load balancer declares a port for outside clients, and the record has their calls. */
 
 import { groupBy } from '#base/group-by'
-import { anyClient, hasWorked, type Need, portTitle, publicClients, theApiServer } from '#policies/needs/need'
+import { hasWorked, type Need, portTitle } from '#policies/needs/need'
+import { anyClient, publicClients, theApiServer } from '#policies/store/end-titles'
 import { evidenceFacts } from '../facts'
 import { type AnySituation, type ListedItem, verbsOf } from '../item'
 import { type JoinedItems, joinedDenial, joinedFields, joinItems } from '../join-items'

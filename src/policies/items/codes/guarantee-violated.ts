@@ -7,11 +7,13 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { denyPoliciesOf } from '#objects/model/deny-marks'
 import { matchesSelector } from '#objects/model/selector'
 import { type Access, namespaceNameLabel } from '#policies/access/access'
+import { accessSides } from '#policies/access/access-line'
 import { deniedAccessOf } from '#policies/access/access-of'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type GuaranteeVerdict, type PolicyState, populationInState } from '#policies/assessment/judge-guarantees'
+import { endOfOwner } from '#policies/decisions/pattern-of-need'
 import { rulesOfExample } from '#policies/items/example-rules'
-import { isPods, type Pattern } from '#policies/patterns/pattern'
+import { isPods, type Pattern, printPattern } from '#policies/patterns/pattern'
 import type { Example } from '#policies/reach/find-possible'
 import { hasPod, isStated, printGroup } from '#policies/record/pod-groups'
 import { selectionOf } from '#policies/record/select-pods'
@@ -42,6 +44,8 @@ export type GuaranteeViolated = {
   readonly sameLabels: readonly (readonly string[])[]
   /** The stated groups of the example's ends, whose shared rule can be the cause. */
   readonly groups: readonly string[]
+  /** The arguments of `policy block` for the example, if the files are at fault and a pattern can name its ends. */
+  readonly blockable?: readonly string[]
   /** The rules of the applied policies that admit the example, if the files are not at fault. */
   readonly appliedRules: readonly { readonly policy: string; readonly path: string }[]
 }
@@ -49,7 +53,7 @@ export type GuaranteeViolated = {
 export function violatedItem(
   { id, text, pattern, reason, places }: StatedPattern,
   { state, policyIndex, example }: Extract<GuaranteeVerdict, { kind: 'violated' }>,
-  assessment: Pick<ClusterAssessment, 'inventory' | 'judged'>,
+  assessment: Pick<ClusterAssessment, 'inventory' | 'judged' | 'workspace'>,
 ): Item<GuaranteeViolated> {
   const { inventory, judged } = assessment
   const canStart = (name: string): boolean => inventory.byLabel.has(name) && !judged.has(name)
@@ -62,6 +66,7 @@ export function violatedItem(
   const parts = distinct(ends.flatMap((end) => end.parts))
   const unisolated = ends.filter((end) => end.parts.length === 0)
   const appliedRules = parts.map(({ policy, path }) => ({ policy: printRef(policy.source.object), path }))
+  const blockable = state === 'files' && parts.length > 0 ? blockableOf(assessment, pattern, example) : undefined
   const denied = deniedAccessOf(denyPoliciesOf(policyIndex.cluster).get(text) ?? [])
   const unlisted = findUnlistedNamespace(pattern, denied, example)
   return {
@@ -83,6 +88,7 @@ export function violatedItem(
         unlistedNamespace: { name: unlisted, exists: population.namespaces.has(unlisted) },
       }),
       sameLabels,
+      ...(blockable && { blockable }),
       groups: (inventory.groups ?? [])
         .filter(
           (group) =>
@@ -121,4 +127,18 @@ export function describeExample({ client, server, ports }: Example): ExampleConn
  */
 export function isViolatedBesideFiles({ situation }: Pick<Item, 'situation'>): boolean {
   return situation.kind === 'guarantee-violated' && 'state' in situation && situation.state !== 'files'
+}
+
+function blockableOf(
+  { inventory, workspace }: Pick<ClusterAssessment, 'inventory' | 'workspace'>,
+  pattern: Pattern,
+  example: Example,
+): readonly string[] | undefined {
+  const [client, server] = accessSides.map((side) => {
+    const { owner } = example[side]
+    return isPods(pattern[side]) ? owner && endOfOwner(inventory, owner) : pattern[side]
+  })
+  const [input] = [example.client, example.server].flatMap(({ of }) => workspace.get(of.namespace ?? '') ?? [])
+  if (client === undefined || server === undefined || input === undefined || input.isApplied) return undefined
+  return [...printPattern({ client, server, ports: pattern.ports }).split(' -> '), input.directory ?? 'DIR']
 }

@@ -5,12 +5,17 @@ import { groupBy } from '#base/group-by'
 import { dnsPort } from '#flows/identify-peer'
 import { textOfPeer } from '#network/policy/evaluate/peer-text'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { allowedBy } from '#policies/access/access-line'
 import { isOfPortolan } from '#policies/access/access-of'
+import { beyond } from '#policies/access/beyond'
 import { type Assessed, isEditable, type NamespacePolicies, releaseOfPolicy } from '#policies/assessment/namespace-view'
 import { policiesByName } from '#policies/files/deployed-state'
 import type { PolicyRelease } from '#policies/files/policy-release'
+import { pathOfPart } from '#policies/items/part-access'
+import { accessOfPaths } from '#policies/reconcile/rule-paths'
 import type { StoredDecision } from '#policies/store/decisions'
 import { digestOf, itemId } from '#policies/store/item-id'
+import { linesWithEndIn } from '#policies/store/permits'
 import { acceptance, removal } from '../choices'
 import { formerPeersOf } from '../former-peers'
 import type { Item } from '../item'
@@ -98,7 +103,18 @@ function openItem(view: OpenRulesView, id: string, same: readonly [WideRule, ...
     connections: [],
     parts: distinct(same.flatMap(({ parts }) => parts)).map((part) => ({ ...part, isOpenRule: true })),
     accepts: [{ namespace: view.namespace, id, subject: title, digest }],
-    isAccepted: isAcceptedAsWritten || earlier.some(coversWiderRule),
+    isAccepted: isAcceptedAsWritten || earlier.some(coversWiderRule) || isOfStatedLine(view, same),
     isAcceptedAsWritten,
   }
+}
+
+/** Whoever types a wide line has accepted its rules. `--allow` stores an acceptance besides, which reaches the cluster. */
+function isOfStatedLine({ decisions, parsed, namespace }: OpenRulesView, rules: readonly WideRule[]): boolean {
+  const ids = new Set(
+    decisions.patterns.flatMap(({ verb, id, isException }) => (verb === 'allow' && !isException ? id : [])),
+  )
+  if (ids.size === 0) return false
+  const access = accessOfPaths({ parsed, namespace }, rules.flatMap(({ parts }) => parts).map(pathOfPart))
+  const stated = allowedBy(linesWithEndIn(decisions.access.lines, namespace).filter(({ id }) => ids.has(id)))
+  return access.length > 0 && !access.some(({ isHandwritten }) => isHandwritten) && beyond(access, stated).length === 0
 }

@@ -103,9 +103,7 @@ test('the successor also gets the calls that have left the record, and a wait st
   expect((await review('--allow', item.id)).err).toBe('')
   expect(await evaluate('shop/deploy/sales', '10.30.0.5:8200')).toBe(0)
   expect(await evaluate('shop/deploy/sales', 'shop/deploy/mail:25')).toBe(0)
-  expect(read('policies/shop/portolan-access.txt').match(/^\w+(?= \w+ shop.app=sales -> shop.app=mail)/gm)).toEqual([
-    'wait',
-  ])
+  expect(read('policies/shop/portolan-access.txt').match(/^\w+(?= shop.sales -> shop.mail)/gm)).toEqual(['wait'])
 })
 
 test('an inherited rule is not unused while the former workload has used it lately', async () => {

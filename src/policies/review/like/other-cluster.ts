@@ -152,11 +152,13 @@ function carriedPatterns(
   decisions: Decisions,
   ownEndOf: (end: PatternEnd) => PatternEnd | undefined,
 ): readonly Pattern[] {
-  const patterns = decisions.patterns.flatMap(({ verb, pattern }): readonly StatedPattern[] => {
+  const ownPatternOf = (pattern: Pattern): Pattern | undefined => {
     const [client, server] = [ownEndOf(pattern.client), ownEndOf(pattern.server)]
-    return client && server && verb !== 'except'
-      ? [statePattern({ verb, pattern: { ...pattern, client, server } })]
-      : []
+    return client && server && { ...pattern, client, server }
+  }
+  const patterns = decisions.patterns.flatMap(({ verb, isException, ...stated }): readonly StatedPattern[] => {
+    const [pattern, guarantee] = [ownPatternOf(stated.pattern), stated.guarantee && ownPatternOf(stated.guarantee)]
+    return pattern === undefined ? [] : [statePattern({ verb, pattern, isException, ...(guarantee && { guarantee }) })]
   })
   const exceptions = new Set(
     patterns

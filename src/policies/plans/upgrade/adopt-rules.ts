@@ -2,7 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import type { Access, AccessEnd } from '#policies/access/access'
+import type { AccessEnd } from '#policies/access/access'
 import { accessIn, allPorts, namespaceOfEnd, peerSideOf, subjectSideOf } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
 import { accessSides, allowedBy, canBeWidened, namespacesOfLine } from '#policies/access/access-line'
@@ -12,18 +12,18 @@ import { indexAccess } from '#policies/access/index-access'
 import { dnsAccessOf, selectsPod } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { rulesServingIn, rulesWrittenFor } from '#policies/assessment/written-rules'
-import { ownersWithTitle } from '#policies/decisions/older-titles'
+import { ownersWithTitle } from '#policies/decisions/owners-by-title'
 import { linesOfWait } from '#policies/decisions/stored-ends'
+import { withoutPlaceholder } from '#policies/plans/denial-lines'
+import { isSelectorOf, nameOfWorkload, selectorEndOf } from '#policies/plans/workload-ends'
 import type { WrittenRule } from '#policies/reconcile/own-policies'
 import { defaultDenyName, writtenRulesOf } from '#policies/reconcile/own-policies'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { itemId } from '#policies/store/item-id'
+import { idOfAdopted } from '#policies/store/item-id'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
+import { factsOfDns } from '#policies/store/platform'
 import { markedAccessIn } from '#policies/store/workspace'
-import { withoutPlaceholder } from './denial-lines'
-import { factsOfDns } from './draft-permits'
-import { isSelectorOf, nameOfWorkload, selectorEndOf } from './workload-ends'
 
 /**
  * Returns the lines of a namespace. `older` are those of format 1, which can be wider than their rules, and only supply the
@@ -113,10 +113,6 @@ function findDecisions(
       seen: seenById.get(facts.id),
     }))
   }
-}
-
-function idOfAdopted(rule: Access): string {
-  return itemId('denied', '', printAccess(rule))
 }
 
 function permitsOfRule(

@@ -1,0 +1,61 @@
+/** Reads the objects for a command on the lines: those that the user names, or else the manifests, or else the cluster. */
+
+import { Failure } from '#base/failure'
+import { escapeControlCharacters } from '#base/text'
+import type { LoadedObjects } from '#cli/input/read-inputs-objects'
+import { selectsLiveCluster } from '#cli/input/read-inputs-objects'
+import { QueryError } from '#diagnosis/context/query-error'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { createAssessor } from '#policies/assessment/assess-cluster'
+import { collectEvidence } from '#policies/assessment/collect-evidence'
+import type { KnownObjects } from '#policies/source/lines-setting'
+import { findRoot } from '#sources/policies/find-root'
+import { relative } from '#system/paths'
+import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
+import type { Io } from '../io'
+import { readOwnObjects } from './read-own-objects'
+
+/** Only a command that cannot succeed without objects tries the current context of the kubeconfig. */
+export async function readKnownObjects(
+  io: Io,
+  directory: string,
+  flags: ContextFlags,
+  isRequired: boolean,
+): Promise<KnownObjects> {
+  const readNamed = (): Promise<LoadedObjects> =>
+    readQueryObjects(io, flags, { command: 'check', settingsOf: 'all', isOneCluster: true })
+  const readCluster = async (): Promise<LoadedObjects | undefined> => {
+    const objects = await orNothing(readNamed())
+    if (objects?.live !== undefined)
+      io.err(
+        `note: the files lack a workload, so the objects of the context ${escapeControlCharacters(objects.live.context)} were read\n`,
+      )
+    return objects
+  }
+  const objects =
+    flags.from !== undefined || selectsLiveCluster(flags)
+      ? await readNamed()
+      : ((await readManifests(directory, flags)) ?? (isRequired ? await readCluster() : undefined))
+  const context = await buildQueryContext(io, flags, { objects })
+  const collection = collectEvidence(
+    context,
+    { isUnrecorded: true, clock: Date.now() * 1000 },
+    directoryOfCluster(context.cluster),
+  )
+  return { assess: createAssessor(collection.finish([])) }
+}
+
+/** A directory with only policies can be part of a repository that has the workloads. */
+async function readManifests(directory: string, flags: ContextFlags): Promise<LoadedObjects | undefined> {
+  const own = await orNothing(readOwnObjects(directory, flags))
+  if (own !== undefined) return own.objects
+  const root = await findRoot(directory)
+  return relative(root, directory) === '' ? undefined : (await orNothing(readOwnObjects(root, flags)))?.objects
+}
+
+/** The command then says what it could not check. */
+function orNothing<Value>(reading: Promise<Value>): Promise<Value | undefined> {
+  return reading.catch((error: unknown) =>
+    error instanceof Failure || error instanceof QueryError ? undefined : Promise.reject(error),
+  )
+}

@@ -1,0 +1,130 @@
+/** Runs a command on the lines of a directory: reads its files, reads objects only if those are needed, writes, and prints the result. */
+
+import { readFile } from 'node:fs/promises'
+import { badArgument } from '#base/failure'
+import { shellCommand } from '#base/shell-command'
+import { selectsLiveCluster } from '#cli/input/read-inputs-objects'
+import { terminalStyle } from '#cli/io'
+import { printDay } from '#flows/instant'
+import { accessFile } from '#policies/access/access-line'
+import { parsePattern } from '#policies/patterns/parse-pattern'
+import { hasArrow } from '#policies/patterns/typed-text'
+import { compileSource } from '#policies/source/compile-source'
+import { olderNamespacesAmong } from '#policies/source/convert-files'
+import type { LinesOutcome, LinesReport } from '#policies/source/lines-report'
+import type { KnownObjects, LinesSetting } from '#policies/source/lines-setting'
+import { ObjectsNeeded } from '#policies/source/lines-setting'
+import { setLines } from '#policies/source/set-lines'
+import type { LinesChoice } from '#policies/source/type-row'
+import { ownFilesOf } from '#policies/store/decision-store'
+import { isReviewFile } from '#policies/store/decisions'
+import type { Workspace } from '#policies/store/workspace'
+import { storeOf } from '#policies/store/workspace'
+import type { LinesLayout } from '#policies/words/lay-out-lines'
+import { layOutLines } from '#policies/words/lay-out-lines'
+import { writeTerminal } from '#policies/words/write-terminal'
+import { isFile } from '#sources/optional-files'
+import { listChangedFiles } from '#sources/policies/changed-files'
+import { guardsOnlyDecisions } from '#sources/policies/code-owners'
+import { openEntryDirectory } from '#sources/policies/open-entry-directory'
+import type { ExitCode } from '../command'
+import type { ContextFlags } from '../input/read-context'
+import type { Io } from '../io'
+import { isDataFormat, printData } from '../output'
+
+export type LinesFlags = ContextFlags & { readonly reason?: string; readonly output: string }
+
+export async function runLines(
+  io: Io,
+  directory: string,
+  flags: LinesFlags,
+  action: LinesLayout['action'],
+): Promise<ExitCode> {
+  const choice = 'connection' in action ? choiceOfAction(action, flags.reason) : undefined
+  const { charts, download, values } = flags
+  const reading = { charts, download, values, snapshots: await snapshotsAmong(flags.from) }
+  const { store, namespaces } = await openEntryDirectory(directory, reading)
+  const workspace = new Map(namespaces.map((name) => [name, store.filesOf(name)]))
+  const place = directory === '.' ? '' : shellCommand` ${directory}`
+  const commandOf: LinesSetting['commandOf'] = (verb, [client, server]) =>
+    `${shellCommand`portolan policy ${verb} ${client} ${server}`}${place}`
+  const run = (objects: KnownObjects | undefined): LinesOutcome => {
+    const setting = { today: printDay(Date.now() * 1000), objects, commandOf }
+    return choice === undefined ? compileSource(workspace, setting) : setLines(workspace, choice, setting)
+  }
+  if (choice === undefined) rejectEmptyDirectory(workspace, directory)
+  const { report: found, edited } = await withObjects(io, directory, flags, run)
+  const isCheck = action.kind === 'check'
+  if (!isCheck) await store.write(edited)
+  const changed = [...new Set(listChangedFiles(edited, store).map(({ path }) => path))]
+  // Another order of the lines, or their conversion, is no disagreement.
+  const paths = isCheck ? changed.filter((path) => !isReviewFile(path)) : changed
+  const warnings = found.warnings.filter(({ kind }) => !isCheck || kind !== 'converted')
+  const report: LinesReport = { ...found, warnings, status: isCheck && paths.length > 0 ? 'not-ready' : found.status }
+  const layout = {
+    action,
+    paths,
+    commandOf,
+    compileCommand: `portolan policy compile${place}`,
+    printCommand: `portolan policy print${place}`,
+    lacksCodeOwner: warnings.some(({ kind }) => kind === 'converted') && guardsOnlyDecisions(store.repository.root),
+  }
+  io.out(
+    isDataFormat(flags.output)
+      ? printData({ ...report, [isCheck ? 'outdated' : 'written']: paths }, flags.output)
+      : writeTerminal(layOutLines(report, layout), terminalStyle(io)),
+  )
+  return report.status === 'ready' ? 0 : 1
+}
+
+function choiceOfAction(
+  { kind, connection }: Extract<LinesLayout['action'], { readonly connection: unknown }>,
+  reason: string | undefined,
+): LinesChoice {
+  if (connection.some(hasArrow))
+    throw badArgument(
+      `write the client and the server without an arrow, as in: portolan policy ${kind} shop/web shop/api:8080`,
+    )
+  const pattern = parsePattern(connection.join(' -> '), 'the connection')
+  if (kind === 'allow' && pattern.ports === undefined)
+    throw badArgument(`${connection[1]} needs its port; add :PORT, or ':*' for all`)
+  return { verb: kind === 'allow' ? 'allow' : 'deny', pattern, reason: reason || undefined }
+}
+
+/** A file of `--from` is no manifest that the directory deploys if it is an export of a cluster. */
+async function snapshotsAmong(from: readonly string[] = []): Promise<readonly string[]> {
+  const exports = await Promise.all(
+    from
+      .filter(isFile)
+      .map(async (path) => (/^\s*"?(?:uid|podIPs?)"?: /m.test(await readFile(path, 'utf8')) ? [path] : [])),
+  )
+  return exports.flat()
+}
+
+function rejectEmptyDirectory(workspace: Workspace, directory: string): void {
+  const hasLines = ownFilesOf(storeOf(workspace)).some(({ access }) => access !== undefined)
+  if (!hasLines && olderNamespacesAmong(workspace, workspace.keys()).length === 0)
+    throw badArgument(
+      `${directory} has no ${accessFile}; name the directory of the policies, or write them with portolan policy review`,
+    )
+}
+
+/** Objects that the user names are always read. Any others are read only if the files do not decide the command. */
+async function withObjects(
+  io: Io,
+  directory: string,
+  flags: LinesFlags,
+  run: (objects: KnownObjects | undefined) => LinesOutcome,
+): Promise<LinesOutcome> {
+  let isRequired = false
+  if (flags.from === undefined && !selectsLiveCluster(flags))
+    try {
+      return run(undefined)
+    } catch (error) {
+      if (!(error instanceof ObjectsNeeded)) throw error
+      isRequired = error.isRequired
+    }
+  // Import lazily, because it brings the whole review with it.
+  const { readKnownObjects } = await import('./read-known-objects')
+  return run(await readKnownObjects(io, directory, flags, isRequired))
+}

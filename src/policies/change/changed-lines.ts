@@ -1,0 +1,127 @@
+/** An approver reads the lines in place of the policies, so a change must not make the two disagree. */
+
+import { distinctValues } from '#base/distinct-values'
+import { accessIn } from '#policies/access/access'
+import { isNamedByPerson } from '#policies/access/access-line'
+import { within } from '#policies/access/beyond'
+import type { PlacedAccess } from '#policies/compile/compiled-rule'
+import { keyOfPlaced } from '#policies/compile/compiled-rule'
+import { withPlainArrows } from '#policies/patterns/typed-text'
+import type { LineComparison } from '#policies/reconcile/compare-lines'
+import { compareLines, hasRuleDifferences } from '#policies/reconcile/compare-lines'
+import { writtenRulesOf } from '#policies/reconcile/own-policies'
+import { sharedFilesOf } from '#policies/reconcile/settle-lines'
+import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
+import { compareSource, describeDifferences, lineOfRule } from '#policies/source/compare-source'
+import { undefinedWordsOf } from '#policies/source/define-words'
+import type { LinesReport } from '#policies/source/lines-report'
+import { inheritedFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { workloadsOfStore } from '#policies/store/relate-ends'
+import { accessFileOf, storeOf } from '#policies/store/workspace'
+import type { ChangeSide } from './side'
+
+/** What `policy compile` would change in one namespace. */
+export type LineDisagreement = Pick<LinesReport, 'opened' | 'closed' | 'defaultDenies'> & {
+  readonly namespace: string
+  /** The typed lines with a workload that no file defines. */
+  readonly undefinedLines: readonly string[]
+}
+
+export type ChangedLines = {
+  /** The disagreements that a changed line causes. */
+  readonly uncompiled: readonly LineDisagreement[]
+  /** The changed namespaces that the base has with a disagreement too. */
+  readonly alreadyDisagreeing: readonly string[]
+  /** The rules that the change adds to Portolan's policies without a line. */
+  readonly unlistedRules: readonly { readonly namespace: string; readonly line: string }[]
+  /** The connections that a new line allows inside a denial. */
+  readonly linesInDenials: readonly { readonly connection: string; readonly denial: string }[]
+}
+
+export function compareLinesOfSides(
+  base: ChangeSide,
+  head: ChangeSide,
+  editedNamespaces: ReadonlySet<string>,
+): ChangedLines {
+  const textsOf = ({ workspace }: ChangeSide, namespace: string): string => {
+    const input = workspace.get(namespace)
+    const shared = input === undefined ? [] : sharedFilesOf(input.store).concat(inheritedFilesOf(input.store))
+    return [accessFileOf(workspace, namespace), ...shared].map((file) => file?.access ?? '').join()
+  }
+  const changed = [...head.workspace.keys()].filter(
+    (name) => editedNamespaces.has(name) || textsOf(base, name) !== textsOf(head, name),
+  )
+  const table = workloadsOfStore(storeOf(head.workspace))
+  const results = compareSource(head.workspace, '', changed).map((next) => {
+    const { name } = next.line
+    const [old] = compareSource(base.workspace, '', [name])
+    // With the former lines, this shows what only an edit of the policies has caused.
+    const ofRules = old && compareLines(next.target, old.line, old.lines)
+    const known = new Set(
+      [old?.comparison, ofRules].flatMap((one) => (one === undefined ? [] : keysOfDifferences(one))),
+    )
+    const { missing, unclosed, stale, unlisted } = next.comparison
+    const isNew = (rule: PlacedAccess): boolean => !known.has(keyOfPlaced(rule))
+    const lost = old === undefined ? [] : unlisted.filter(isNew).map((rule) => ({ rule, marks: [] }))
+    const comparison = {
+      ...next.comparison,
+      missing: missing.filter(isNew),
+      unclosed: unclosed.filter((direction) => !known.has(direction)),
+      stale: [...stale.filter(({ rule }) => isNew(rule)), ...lost],
+    }
+    const formerlyUndefined = new Set(old === undefined ? [] : undefinedLinesOf(old))
+    const undefinedLines = undefinedLinesOf(next).filter((text) => !formerlyUndefined.has(text))
+    const described = describeDifferences(head.workspace, [{ ...next, comparison }])
+    const formerRules = new Set(writtenRulesOf(old?.target ?? next.target).map((rule) => keyOfPlaced(rule)))
+    return {
+      uncompiled:
+        hasRuleDifferences(comparison) || undefinedLines.length > 0
+          ? [{ ...described, namespace: name, undefinedLines }]
+          : [],
+      alreadyDisagreeing:
+        old !== undefined && hasRuleDifferences(old.comparison) && hasRuleDifferences(next.comparison) ? [name] : [],
+      unlistedRules: unlisted.flatMap((rule) =>
+        formerRules.has(keyOfPlaced(rule)) ? [] : { namespace: name, line: lineOfRule(table, rule) },
+      ),
+    }
+  })
+  return {
+    uncompiled: results.flatMap(({ uncompiled }) => uncompiled),
+    alreadyDisagreeing: results.flatMap(({ alreadyDisagreeing }) => alreadyDisagreeing),
+    unlistedRules: results.flatMap(({ unlistedRules }) => unlistedRules),
+    linesInDenials: changed.length === 0 ? [] : findLinesInDenials(base, head),
+  }
+}
+
+function keysOfDifferences({ missing, unclosed, stale, unlisted }: LineComparison): readonly string[] {
+  return [...[...missing, ...stale.map(({ rule }) => rule), ...unlisted].map((rule) => keyOfPlaced(rule)), ...unclosed]
+}
+
+function undefinedLinesOf({ file, line }: CompiledNamespace): readonly string[] {
+  const { rows, context } = parseAccessOf(file)
+  // Namespaces can share a file, and its first one reports it.
+  if ([...context.namespaces.keys()][0] !== line.name) return []
+  return rows
+    .filter((row) => row.row.verb !== 'deny' && undefinedWordsOf(context, row).length > 0)
+    .map(({ text }) => text)
+}
+
+/** A denial spares a line that a person names inside it, so that line lifts a part of the denial. */
+function findLinesInDenials(base: ChangeSide, head: ChangeSide): ChangedLines['linesInDenials'] {
+  const known = new Set(base.decisions.access.lines.flatMap(({ verb, id }) => (verb === 'deny' ? [] : id)))
+  const denials = base.decisions.access.lines.filter(
+    ({ verb, id }) => verb === 'deny' && head.decisions.byId.get(id)?.verb === 'deny',
+  )
+  const added =
+    denials.length === 0
+      ? []
+      : head.decisions.access.lines.filter((line) => isNamedByPerson(line) && !known.has(line.id))
+  const found = added.flatMap((line) => {
+    const access = accessIn({ ...line, direction: undefined }).flatMap((one) =>
+      one.ports.map((port) => ({ ...one, ports: [port] })),
+    )
+    const denial = denials.find((one) => within(access, accessIn(one)).length > 0)
+    return denial === undefined ? [] : { connection: withPlainArrows(line.title ?? ''), denial: denial.title ?? '' }
+  })
+  return distinctValues(found)
+}

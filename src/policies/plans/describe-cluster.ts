@@ -1,0 +1,63 @@
+/** Describes a cluster in the terms of an access file: its platform and its workloads. */
+
+import { canAllowNames } from '#diagnosis/context/platform/plugin-view'
+import { meshOf } from '#network/istio/enrollment'
+import type { AccessEnd } from '#policies/access/access'
+import { podsIn, rangeEnds } from '#policies/access/access'
+import { distinctEnds } from '#policies/access/access-text'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { isRunningCluster, showsPlatform, storedPlatformOf } from '#policies/assessment/cluster-platform'
+import type { Assessed } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
+import { ownersWithTitle } from '#policies/decisions/owners-by-title'
+import { isGone } from '#policies/needs/lifetime'
+import { platformOfRules } from '#policies/plans/upgrade/platform-of-rules'
+import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
+import type { PlatformLine } from '#policies/store/lines/platform-line'
+import { factsOfDns } from '#policies/store/platform'
+import { permitsForDns } from './draft-permits'
+import { currentLinesOf } from './stored-lines'
+import { selectorEndOf } from './workload-ends'
+
+export function workloadFinderOf(assessment: ClusterAssessment): WorkloadFinder {
+  return (namespace, name) => {
+    const named = ownersWithTitle(assessment.inventory, `${namespace}/${name}`).filter((owner) => !owner.isHostNetwork)
+    const present = named.filter((owner) => !isGone(assessment, owner))
+    return (present.length > 0 ? present : named).flatMap((owner) => {
+      const selector = selectorEndOf(assessment, owner)
+      return selector === undefined ? [] : { namespace, name, kind: owner.kind, selectors: [selector] }
+    })
+  }
+}
+
+/** Only a command that has read the cluster updates the platform. */
+export function platformLineOf(view: Assessed): PlatformLine {
+  const stored = storedPlatformOf(view)
+  if (stored !== undefined && !showsPlatform(view)) return stored
+  const { context, namespace } = view
+  const { platform, kind } = targetOfView(view)
+  const queries = permitsForDns(view, podsIn(namespace), factsOfDns(namespace))
+  const mesh = meshOf(context.cluster)
+  return {
+    ...platform,
+    ...(!isRunningCluster(view) && platformOfRules(view, currentLinesOf(view))),
+    kind: stored?.kind ?? kind,
+    allowsNames: canAllowNames(context),
+    dns: { servers: distinctEnds(queries.map(({ server }) => server)), ports: queries.flatMap(({ ports }) => ports) },
+    ...addressesOfCluster(view),
+    hasMesh: mesh !== undefined,
+    isAssumed: !isRunningCluster(view),
+  }
+}
+
+/** A list is undefined if the input lacks those objects. */
+export function addressesOfCluster({
+  inventory: { index },
+}: Pick<Assessed, 'inventory'>): Pick<PlatformLine, 'nodes' | 'apiServers'> {
+  const endsOf = (addresses: readonly string[]): readonly AccessEnd[] | undefined =>
+    addresses.length === 0 ? undefined : rangeEnds(addresses)
+  return {
+    nodes: endsOf(index.nodes.flatMap(({ addresses }) => addresses)),
+    apiServers: endsOf([...index.apiServers.keys()]),
+  }
+}

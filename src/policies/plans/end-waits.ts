@@ -1,0 +1,47 @@
+/** Ends waits, in the decisions file and in the lines that hold them. */
+
+import type { LineFacts } from '#policies/access/access-line'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { editDecisionFiles, joinPaths } from '#policies/reconcile/edit-workspace'
+import { titleOfDecision } from '#policies/store/decisions'
+import { removeWaitLines } from '#policies/store/decisions-text'
+import { parseConnection } from '#policies/store/parse-subject'
+import { withChangedFacts } from '#policies/store/permits'
+import { isConverted } from '#policies/store/workspace'
+import { changeLines, heldNamespacesOf } from './change-lines'
+
+/** `connections` are written as `titleOfDecision` prints them. A line that still allows one of them then does so for good. */
+export function withoutWaits(assessment: ClusterAssessment, connections: readonly string[]): Edited {
+  const { workspace } = assessment
+  if (connections.length === 0) return { workspace, paths: new Map() }
+  const isEnded = (text: string): boolean =>
+    connections.includes(titleOfDecision({ subject: parseConnection(text) ?? text }))
+  const ids = new Set(
+    assessment.decisions.waits.flatMap((wait) => (connections.includes(titleOfDecision(wait)) ? wait.id : [])),
+  )
+  const lasting = new Set(
+    assessment.decisions.waits.flatMap((wait) => (connections.includes(titleOfDecision(wait)) ? [] : wait.id)),
+  )
+  const isOfEnded = ({ verb, id, waitId = id }: LineFacts): boolean => verb === 'wait' && ids.has(waitId)
+  const end = (facts: LineFacts): Partial<LineFacts> | undefined => {
+    if (!isOfEnded(facts)) return undefined
+    const subjects = facts.subjects?.filter((text) => !isEnded(text))
+    if (lasting.has(facts.waitId ?? facts.id)) return { subjects: subjects?.length ? subjects : undefined }
+    return { verb: 'allow', hasSharedLabels: false, subjects: undefined }
+  }
+  const changed = changeLines(
+    assessment,
+    heldNamespacesOf(assessment).filter((name) => isConverted(workspace, name)),
+    (_, lines) => {
+      const waiting = [...lines.permits.map(({ facts }) => facts), ...lines.notes].filter(isOfEnded)
+      // With --owner, the files of the server can be another team's.
+      const isOwn =
+        assessment.owner === undefined ? waiting.length > 0 : waiting.some(({ subjects }) => subjects !== undefined)
+      return isOwn ? { lines: withChangedFacts(lines, end) } : undefined
+    },
+  )
+  const homes = [...workspace.keys()].map((namespace) => ({ namespace }))
+  const removed = editDecisionFiles(changed.workspace, homes, (text) => text && removeWaitLines(text, connections))
+  return { workspace: removed.workspace, paths: joinPaths(changed.paths, removed.paths) }
+}

@@ -1,0 +1,54 @@
+/** Warns if the lines of a namespace and its policies disagree. */
+
+import type { Finding } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { joinWithLimit } from '#base/text'
+import type { AccessLine } from '#policies/access/access-line'
+import { accessFile, namespacesOfLine } from '#policies/access/access-line'
+import type { Assessed } from '#policies/assessment/namespace-view'
+import { reviewFinding } from '#policies/findings/review-findings'
+import { hasRuleDifferences } from '#policies/reconcile/compare-lines'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { compareSource, describeDifferences } from '#policies/source/compare-source'
+import { decisionsFile } from '#policies/store/decisions'
+import { linesWithEndIn } from '#policies/store/permits'
+import { isConverted } from '#policies/store/workspace'
+
+export function disagreementNotes({ workspace }: Edited, view: Assessed): readonly Finding[] {
+  const { namespace, input } = view
+  if (input.isApplied || !workspace.has(namespace)) return []
+  const [compared] = compareSource(workspace, '', [namespace])
+  if (compared === undefined) return unlistedWaitNotes(view)
+  if (!hasRuleDifferences(compared.comparison)) return []
+  const { opened, closed, defaultDenies } = describeDifferences(workspace, [compared])
+  const differences = [
+    ...(closed.length === 0 ? [] : [`a rule still admits ${joinWithLimit(closed, 3)}`]),
+    ...(opened.length + defaultDenies.length === 0
+      ? []
+      : [`no rule has ${joinWithLimit([...opened, ...defaultDenies], 3)}`]),
+  ]
+  // Rules that only have another form admit what the lines say.
+  if (differences.length === 0) return []
+  return [
+    reviewFinding('review.lines-differ', {
+      message: `the policies of ${namespace} do not follow its lines: ${differences.join(', and ')}`,
+      hint: 'run portolan policy compile',
+    }),
+  ]
+}
+
+/** In an earlier format, a wait has a line in each file, and deleting that of the decisions allows its connection for good. */
+function unlistedWaitNotes({ decisions, namespace, workspace }: Assessed): readonly Finding[] {
+  const isUnlisted = (line: AccessLine): boolean => {
+    const { verb, id, waitId = id } = line
+    if (verb !== 'wait' || namespacesOfLine(line)[0] !== namespace || isConverted(workspace, namespace)) return false
+    return !decisions.waits.some((wait) => wait.id === waitId) && !decisions.byId.has(id)
+  }
+  const unlisted = linesWithEndIn(decisions.access.lines, namespace).filter(isUnlisted)
+  return [...groupBy(unlisted, ({ id }) => id)].map(([id, [{ title }]]) =>
+    reviewFinding('review.lines-differ', {
+      message: `${title} waits in ${accessFile}, but not in ${decisionsFile}, so it stays allowed for good`,
+      hint: `decide it with --allow ${id} or --deny ${id}`,
+    }),
+  )
+}

@@ -1,0 +1,215 @@
+/** `policy allow`: states a pattern at each end, unless a line has that connection already. */
+
+import { distinctValues } from '#base/distinct-values'
+import { isGlob, matchesGlob } from '#base/glob'
+import { groupBy } from '#base/group-by'
+import { badRequest } from '#diagnosis/context/query-error'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import { accessIn, directions, podsIn, subjectSideOf } from '#policies/access/access'
+import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
+import { accessSides, deniesSet } from '#policies/access/access-line'
+import type { EditablePolicy } from '#policies/access/access-of'
+import { subjectOfPolicy } from '#policies/access/access-of'
+import { printAccessEnds } from '#policies/access/access-text'
+import { containsPorts, within } from '#policies/access/beyond'
+import { cutsOfPattern } from '#policies/assessment/stated-cuts'
+import { compile } from '#policies/compile/compile'
+import type { Pattern } from '#policies/patterns/pattern'
+import { isPods, printPattern } from '#policies/patterns/pattern'
+import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
+import { compiledNamespaceOf, isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
+import { removeStatedLines } from '#policies/store/access-file'
+import { parseAccessOf } from '#policies/store/decision-store'
+import { decisionsFile } from '#policies/store/decisions'
+import { wordOfPattern } from '#policies/store/lines/end-word'
+import { deniesByDefault } from '#policies/store/lines/namespace-line'
+import { resolveWord } from '#policies/store/lines/resolve-word'
+import { fieldsOf, rowOfPattern, rowPortsOfPattern } from '#policies/store/lines/row'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
+import { statePattern } from '#policies/store/pattern-decisions'
+import { namespaceOfPermit, withChangedFacts, withFacts, withFurtherPermits } from '#policies/store/permits'
+import { contextOfStore, relateToPattern } from '#policies/store/relate-ends'
+import { connectionsOfTitle, titleOfPatternEnd, titleOfSide } from '#policies/store/titled-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { policiesInFiles, storeOf, withStoredFiles } from '#policies/store/workspace'
+import { checkStatedLine, conflictsOfGuarantees, rejectContradictions, typedConnectionOf } from './check-new-lines'
+import type { LineConflict, LineWarning } from './lines-report'
+import type { LinesSetting } from './lines-setting'
+import { assessmentOf, knowsEnds } from './lines-setting'
+import type { LinesChoice, LinesEdit } from './type-row'
+import { filesOfNamespaces, withRow, writeOfChange } from './type-row'
+import { convertedNamespaceOf, writeLines } from './write-lines'
+
+export function allowLines(
+  given: Workspace,
+  { pattern, reason }: LinesChoice,
+  namespaces: readonly string[],
+  setting: LinesSetting,
+): LinesEdit {
+  const stated = statePattern({ verb: 'allow', pattern, reason })
+  const connections = connectionsOfTitle(stated.text)
+  const isOwn = ({ id, title = '', isUnaccepted }: LineFacts): boolean =>
+    id === stated.id || (connections.includes(title) && !isUnaccepted)
+  const lacking = namespaces.filter(
+    (namespace) => !hasEveryEnd(convertedNamespaceOf(given, namespace), stated, connections),
+  )
+  // A line that has fewer rules than the pattern needs is written anew.
+  const cleared = withStoredFiles(
+    given,
+    filesOfNamespaces(given, lacking).map((file) => ({
+      ...file,
+      access: removeStatedLines(file.access ?? '', parseAccessOf(file), [stated.id]),
+    })),
+  )
+  const typed = withRow(cleared, lacking, rowOfPattern('allow', pattern, fieldsOf({ reason })), setting)
+  const checked =
+    lacking.length === 0
+      ? { permits: [], warnings: [] }
+      : checkStatedLine(typed, { ...stated, places: [stated.text] }, lacking, setting)
+  const further = groupBy(checked.permits, (permit) => namespaceOfPermit(permit))
+  const isLifted = liftingTest(typed, pattern)
+  const decide = (facts: LineFacts): Partial<LineFacts> | undefined => {
+    if (!isOwn(facts) || facts.verb === 'deny') return undefined
+    const answer = {
+      verb: 'allow',
+      by: 'answer',
+      date: setting.today,
+      subjects: undefined,
+      hasSharedLabels: false,
+    } as const
+    return { ...(facts.verb === 'wait' && answer), ...(reason !== undefined && facts.id !== stated.id && { reason }) }
+  }
+  const writes = namespaces.map((namespace) => {
+    const { permits, notes } = withFurtherPermits(
+      convertedNamespaceOf(typed, namespace).lines,
+      further.get(namespace) ?? [],
+    )
+    const added = permits.filter(({ facts }) => facts.id === stated.id)
+    const kept = permits.filter((permit) => !permit.facts.isUnaccepted || within([permit], added).length === 0)
+    const lines = withChangedFacts({ permits: kept, notes: notes.filter((note) => !isLifted(note)) }, decide)
+    const allowed = lines.permits.filter(({ facts }) => isOwn(facts))
+    const { rules } = compile(lines, convertedNamespaceOf(typed, namespace).target.platform)
+    const named = withFacts(allowed, (facts) => ({ ...facts, place: stated.text }))
+    const own = [...rules.values()]
+      .filter((rule) => rule.permits.some(({ facts }) => facts.id === stated.id))
+      .map((rule) => ({ ...rule, permits: named }))
+    rejectContradictions(given, { permits: [], notes: lines.notes.map(withStoredPlace(given, namespace)) }, own)
+    return { ...writeOfChange(given, namespace, lines, { allowed, parts: [] }), allowed }
+  })
+  const workspace = writeLines(typed, writes)
+  const allowed = writes.flatMap((write) => write.allowed)
+  rejectGuarantees(conflictsOfGuarantees(given, workspace, allowed, setting), stated)
+  const around = writes
+    .flatMap(({ lines }) => lines.notes)
+    .filter((note) => deniesSet(note) && within(allowed, accessIn(note)).length > 0)
+  return {
+    workspace,
+    conflicts: conflictsOfAllowed(workspace, pattern, setting),
+    warnings: [
+      ...checked.warnings,
+      ...[...new Set(around.map(({ title = '' }) => title.replace(/:1-65535.*/, '')))].map(
+        (denial): LineWarning => ({ kind: 'inside-denial', denial }),
+      ),
+      ...unreadEndsOf(workspace, pattern),
+    ],
+  }
+}
+
+/** Typing a line can move the others, so an error names the place that the user's file has. */
+function withStoredPlace(given: Workspace, namespace: string): (note: AccessLine) => AccessLine {
+  const { notes } = convertedNamespaceOf(given, namespace).lines
+  return (note) => notes.find(({ verb, id }) => verb === note.verb && id === note.id) ?? note
+}
+
+/** True if the lines of a namespace have each connection of a pattern, in each direction that it closes. */
+function hasEveryEnd(
+  { line, lines }: CompiledNamespace,
+  { id, pattern }: StatedPattern,
+  connections: readonly string[],
+): boolean {
+  const closed = directions.filter((direction) => {
+    const end = pattern[subjectSideOf({ direction })]
+    return deniesByDefault(line, direction) && isPods(end) && matchesGlob(end.namespace, line.name)
+  })
+  const isWhole = pattern.ports?.ranges !== 'any' && connections.length === pattern.ports?.ranges.length
+  const has = (direction: Direction, isOwn: (facts: LineFacts) => boolean): boolean =>
+    lines.permits.some((permit) => permit.direction === direction && isOwn(permit.facts))
+  const hasConnections = (direction: Direction): boolean =>
+    isWhole &&
+    connections.every((connection) => has(direction, ({ title, by }) => title === connection && by !== 'baseline'))
+  return (
+    closed.length > 0 &&
+    closed.every((direction) => has(direction, (facts) => facts.id === id) || hasConnections(direction))
+  )
+}
+
+/** Returns a test for the denials of exactly the pattern's ends, on some of its ports. A wider denial spares the pattern, and stays. */
+function liftingTest(workspace: Workspace, pattern: Pattern): (note: AccessLine) => boolean {
+  const ports = pattern.ports === undefined ? [] : rowPortsOfPattern(pattern.ports).list
+  const context = contextOfStore(storeOf(workspace))
+  const hasEnd = (note: AccessLine, side: LineSide): boolean => {
+    const own = resolveWord(context, wordOfPattern(pattern[side]), side, 'deny').flatMap(({ ends }) => ends)
+    const denied = side === 'client' ? note.clients : note.servers
+    return (
+      titleOfSide(note, side) === titleOfPatternEnd(pattern[side], side) ||
+      (own.length > 0 && printAccessEnds(own) === printAccessEnds(denied))
+    )
+  }
+  return (note) =>
+    note.verb === 'deny' && containsPorts(ports, note.ports) && accessSides.every((side) => hasEnd(note, side))
+}
+
+function rejectGuarantees([conflict]: readonly LineConflict[], { text }: StatedPattern): void {
+  if (conflict?.kind !== 'guarantee') return
+  const advice = conflict.isCertain ? '' : "Name the cluster's objects with --from, so that their labels decide. "
+  throw badRequest(
+    `no file was changed, because the guarantee '${conflict.guarantee}' ${conflict.isCertain ? 'forbids' : 'may forbid'} ${conflict.connection.join(' -> ')}\n${advice}To make an exception, add this line beside that guarantee in ${decisionsFile}:\n  except ${text} | from="${conflict.guarantee}"`,
+  )
+}
+
+/** Returns the ends that still deny the pattern. The objects decide if they were read, because they also show a policy that denies. */
+function conflictsOfAllowed(workspace: Workspace, pattern: Pattern, setting: LinesSetting): readonly LineConflict[] {
+  const connection = typedConnectionOf(pattern)
+  const doubted = directions.filter((direction) => mayDeny(workspace, pattern, direction))
+  if (doubted.length === 0 && setting.objects === undefined) return []
+  const assessment = assessmentOf(setting, workspace)
+  const ends = knowsEnds(assessment, pattern)
+    ? cutsOfPattern(assessment, pattern)
+    : doubted.flatMap((direction) => {
+        const end = pattern[subjectSideOf({ direction })]
+        return isPods(end) ? { namespace: end.namespace, direction } : []
+      })
+  return distinctValues(
+    ends.map(({ namespace, direction }): LineConflict => ({ kind: 'end-denies', connection, namespace, direction })),
+  )
+}
+
+/** True if a policy can isolate an end that has got no rule. */
+function mayDeny(workspace: Workspace, pattern: Pattern, direction: Direction): boolean {
+  const side = subjectSideOf({ direction })
+  const end = pattern[side]
+  const context = contextOfStore(storeOf(workspace))
+  const namespaces = isPods(end) ? [...workspace.keys()].filter((name) => matchesGlob(end.namespace, name)) : []
+  return namespaces.some((namespace) => {
+    const { line, lines } = compiledNamespaceOf(workspace, namespace) ?? {}
+    const hasRule =
+      (line && deniesByDefault(line, direction)) ||
+      lines?.permits.some((permit) => permit.direction === direction && permit.facts.title === printPattern(pattern))
+    const selects = (policy: EditablePolicy): boolean =>
+      relateToPattern(context, subjectOfPolicy(policy) ?? podsIn(namespace), end, side) !== 'apart'
+    return (
+      !hasRule &&
+      policiesInFiles(workspace, namespace).some(
+        (policy) => isolatedDirectionsOf(policy).includes(direction) && selects(policy),
+      )
+    )
+  })
+}
+
+function unreadEndsOf(workspace: Workspace, pattern: Pattern): readonly LineWarning[] {
+  return directions.flatMap((direction) => {
+    const end = pattern[subjectSideOf({ direction })]
+    const isUnread = isPods(end) && !isGlob(end.namespace) && policiesInFiles(workspace, end.namespace).length === 0
+    return isUnread ? { kind: 'end-unread', namespace: end.namespace, direction } : []
+  })
+}

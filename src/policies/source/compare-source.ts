@@ -1,0 +1,91 @@
+/** Compares the lines of a cluster's files with their policies, and names the connections that differ. */
+
+import { undefinedOnError } from '#base/failure'
+import type { Access } from '#policies/access/access'
+import { accessSides } from '#policies/access/access-line'
+import { beyond } from '#policies/access/beyond'
+import { parsePattern } from '#policies/patterns/parse-pattern'
+import type { LineComparison } from '#policies/reconcile/compare-lines'
+import { compareLines } from '#policies/reconcile/compare-lines'
+import type { WrittenRule } from '#policies/reconcile/own-policies'
+import { writtenRulesOf } from '#policies/reconcile/own-policies'
+import { settleLines } from '#policies/reconcile/settle-lines'
+import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
+import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
+import { printWithFields } from '#policies/store/line-fields'
+import type { WorkloadTable } from '#policies/store/lines/workload-line'
+import type { NamespaceLines, Permit } from '#policies/store/permits'
+import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { storeOf } from '#policies/store/workspace'
+import type { LinesReport } from './lines-report'
+
+export type ComparedNamespace = CompiledNamespace & { readonly comparison: LineComparison }
+
+/** Compares the lines of each namespace that has the present format with its policies. */
+export function compareSource(
+  workspace: Workspace,
+  today: string,
+  namespaces: Iterable<string> = workspace.keys(),
+): readonly ComparedNamespace[] {
+  return [...namespaces].flatMap((namespace) => {
+    const compiled = compiledNamespaceOf(workspace, namespace)
+    return compiled === undefined ? [] : compareNamespace(compiled, settleLines(workspace, compiled, today))
+  })
+}
+
+export function compareNamespace(compiled: CompiledNamespace, lines: NamespaceLines): ComparedNamespace {
+  return { ...compiled, lines, comparison: compareLines(compiled.target, compiled.line, lines) }
+}
+
+export function describeDifferences(
+  workspace: Workspace,
+  compared: readonly ComparedNamespace[],
+): Pick<LinesReport, 'opened' | 'closed' | 'defaultDenies'> {
+  const table = workloadsOfStore(storeOf(workspace))
+  const titleOf = (rule: Access): string => wordsOfAccess(table, rule).join(' → ')
+  const isCall = ({ facts }: Permit): boolean => facts.by !== 'platform' && facts.lookups === undefined
+  const outsideTitleOf = (rule: Access, title: string | undefined): string =>
+    (accessSides.some((side) => rule[side].kind === 'range') && title?.replace(' -> ', ' → ')) || titleOf(rule)
+  const changes = compared.map(({ comparison: { missing, stale, compiled }, target }) => {
+    const kept = writtenRulesOf(target).filter(({ home }) => home.kind !== 'host')
+    const opened = beyond(missing, kept).flatMap((rule) =>
+      rule.permits
+        .filter(isCall)
+        .slice(0, 1)
+        .map(({ facts }) => outsideTitleOf(rule, facts.title)),
+    )
+    const lost = new Set(
+      beyond(
+        stale.map(({ rule }) => rule),
+        [...compiled.rules.values()],
+      ),
+    )
+    const closed = stale
+      .filter(({ rule }) => lost.has(rule))
+      .map(({ rule, marks }) => outsideTitleOf(rule, marks[0]?.title))
+    return { opened, closed }
+  })
+  return {
+    opened: [...new Set(changes.flatMap(({ opened }) => opened))].sort(),
+    closed: [...new Set(changes.flatMap(({ closed }) => closed))].sort(),
+    defaultDenies: compared.flatMap(({ line, comparison }) =>
+      comparison.unclosed.map((direction) => `${direction} of ${line.name}`),
+    ),
+  }
+}
+
+/** Returns the line that would keep a rule which a person has added. */
+export function lineOfRule(table: WorkloadTable, rule: WrittenRule): string {
+  const line = `allow ${wordsOfAccess(table, rule).join(' -> ')}`
+  return isOfPattern(table, rule)
+    ? line
+    : printWithFields(line, { by: 'adopted', only: rule.direction, for: 'none', lookups: rule.lookup })
+}
+
+export function isOfPattern(table: WorkloadTable, rule: WrittenRule): boolean {
+  return (
+    rule.lookup === undefined &&
+    undefinedOnError(() => parsePattern(wordsOfAccess(table, rule).join(' -> '), '')) !== undefined
+  )
+}

@@ -1,0 +1,208 @@
+/** `policy compile`: makes Portolan's policies follow the lines. It is the only command that acts on hand edits, and the lines win. */
+
+import { distinctValues } from '#base/distinct-values'
+import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { badRequest } from '#diagnosis/context/query-error'
+import { hasRuleDifferences } from '#policies/reconcile/compare-lines'
+import { compiledRuleOf } from '#policies/reconcile/compile-files'
+import type { Edits } from '#policies/reconcile/edit-policy'
+import { editDecisions, editedSince } from '#policies/reconcile/edit-workspace'
+import { canBePrintedAnew } from '#policies/reconcile/find-edits'
+import type { WrittenRule } from '#policies/reconcile/own-policies'
+import { rulesOfPolicy } from '#policies/reconcile/own-policies'
+import { placeRules } from '#policies/reconcile/place-rules'
+import { applyDifference } from '#policies/reconcile/reconcile'
+import { isCompiledComment } from '#policies/reconcile/rule-comments'
+import { isPatternStated, knownDecisions } from '#policies/reconcile/settle-lines'
+import type { ReconcileTarget } from '#policies/reconcile/target'
+import { policiesOfFolder } from '#policies/reconcile/target'
+import { compiledNamespacesOf } from '#policies/reconcile/target-of-files'
+import { accessPathOf } from '#policies/store/decisions'
+import { printRemoval } from '#policies/store/decisions-text'
+import { namespaceOfPermit, withFacts, withFurtherPermits } from '#policies/store/permits'
+import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
+import { connectionsOfTitle } from '#policies/store/titled-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { storeOf } from '#policies/store/workspace'
+import { checkStatedLine, conflictsOfGuarantees, rejectContradictions } from './check-new-lines'
+import { conflictsOfEnds } from './compare-ends'
+import type { ComparedNamespace } from './compare-source'
+import { compareNamespace, compareSource, describeDifferences, isOfPattern, lineOfRule } from './compare-source'
+import { conversionWarnings, convertNamespaces, olderNamespacesAmong, rejectEarlierEdits } from './convert-files'
+import { defineWords } from './define-words'
+import { conflictsOfDenial, placeOfRule } from './judge-denial'
+import type { LineConflict, LinesOutcome, LinesReport, LineWarning } from './lines-report'
+import { emptyReport } from './lines-report'
+import type { LinesSetting } from './lines-setting'
+import type { NamespaceWrite } from './write-lines'
+import { convertedNamespaceOf, withCurrentCopies, writeLines } from './write-lines'
+
+/** It throws a `QueryError` for a bad line, and for a rule of which it cannot tell whether a person has added it. */
+export function compileSource(given: Workspace, setting: LinesSetting): LinesOutcome {
+  const older = olderNamespacesAmong(given, given.keys())
+  rejectEarlierEdits(given, older, setting)
+  const defined = defineWords(convertNamespaces(given, older, setting), ({ place }) => place, setting)
+  const { compared, warnings } = withPlatformRules(defined, compareSource(defined, setting.today), setting)
+  rejectUnlisted(defined, compared, setting)
+  for (const { lines, comparison } of compared) rejectContradictions(defined, lines, comparison.missing)
+
+  const changed = compared.filter((one) => hasRuleDifferences(one.comparison) || hasOtherLines(defined, one))
+  const written = writeLines(defined, changed.map(writeOf), ({ id }) => isPatternStated(defined, id))
+  const names = compared.map(({ line }) => line.name)
+  const workspace = withCurrentCopies(withRemovals(written, compared, setting.today), names)
+
+  const added = compared.flatMap(({ comparison }) => comparison.missing.flatMap(({ permits }) => permits))
+  const refused = conflictsOfGuarantees(defined, workspace, added, setting)
+  if (refused.length > 0)
+    return { report: { ...emptyReport, status: 'not-ready', conflicts: refused }, edited: editedSince(given, given) }
+  const conflicts = conflictsOfSource(workspace, setting)
+  const report: LinesReport = {
+    ...emptyReport,
+    ...describeDifferences(defined, compared),
+    status: conflicts.length === 0 ? 'ready' : 'not-ready',
+    conflicts,
+    warnings: [...warnings, ...inexpressibleWarnings(defined, compared), ...conversionWarnings(given, workspace)],
+  }
+  return { report, edited: editedSince(given, workspace) }
+}
+
+/** Checks each typed pattern, and adds the rules that the platform needs for it. */
+function withPlatformRules(
+  workspace: Workspace,
+  compared: readonly ComparedNamespace[],
+  setting: LinesSetting,
+): { readonly compared: readonly ComparedNamespace[]; readonly warnings: readonly LineWarning[] } {
+  const lacking = compared.flatMap(({ line, comparison }) =>
+    comparison.missing
+      .flatMap(({ permits }) => permits)
+      .flatMap(({ facts }) => (facts.by === 'pattern' ? { facts, namespace: line.name } : [])),
+  )
+  const checked = [...groupBy(lacking, ({ facts }) => facts.id)].flatMap(([id, same]) => {
+    const [{ facts }] = same
+    const stated = knownDecisions(workspace).patterns.find((one) => one.id === id)
+    if (stated === undefined) return []
+    const namespaces = [...new Set(same.map(({ namespace }) => namespace))]
+    const { permits, warnings } = checkStatedLine(
+      workspace,
+      { ...stated, places: [facts.place ?? ''] },
+      namespaces,
+      setting,
+    )
+    return { warnings, permits: withFacts(permits, (own) => ({ ...own, date: facts.date, place: facts.place })) }
+  })
+  const further = groupBy(
+    checked.flatMap(({ permits }) => permits),
+    (permit) => namespaceOfPermit(permit),
+  )
+  return {
+    compared: compared.map((one) => {
+      const permits = further.get(one.line.name)
+      return permits === undefined ? one : compareNamespace(one, withFurtherPermits(one.lines, permits))
+    }),
+    warnings: checked.flatMap(({ warnings }) => warnings),
+  }
+}
+
+function rejectUnlisted(
+  workspace: Workspace,
+  compared: readonly ComparedNamespace[],
+  { commandOf }: LinesSetting,
+): void {
+  const table = workloadsOfStore(storeOf(workspace))
+  const rules = compared.flatMap(({ comparison, file }) =>
+    comparison.unlisted.map((rule) => ({ rule, file, connection: wordsOfAccess(table, rule) })),
+  )
+  const problems = [...groupBy(rules, ({ file, connection }) => `${file.path} ${connection}`).values()].map(
+    ([{ rule, file, connection }]) => {
+      const text = connection.join(' -> ')
+      const isPattern = isOfPattern(table, rule)
+      return [
+        `${placeOfRule(workspace, rule.source)}: no line has the ${rule.direction} rule for ${text}`,
+        `  To keep it, add this line to ${accessPathOf(file.path)}:`,
+        `    ${lineOfRule(table, rule)}`,
+        ...(isPattern
+          ? ['  To delete it, run:', `    ${commandOf('block', connection)}`]
+          : ['  To end it, delete the rule.']),
+      ].join('\n')
+    },
+  )
+  if (problems.length > 0)
+    throw badRequest(['no file was changed, because a person may have added these rules:', ...problems].join('\n'))
+}
+
+/** True if an answer, a date or a group has changed a line, also if its rules stay. */
+function hasOtherLines(workspace: Workspace, { line, lines }: ComparedNamespace): boolean {
+  const stored = convertedNamespaceOf(workspace, line.name).lines
+  const isSame = <Value>(first: readonly Value[], second: readonly Value[]): boolean =>
+    first.length === second.length && first.every((value, at) => value === second[at])
+  return !isSame(stored.permits, lines.permits) || !isSame(stored.notes, lines.notes)
+}
+
+function writeOf({ line, lines, comparison }: ComparedNamespace): NamespaceWrite {
+  const { compiled, missing, unclosed } = comparison
+  const stale = new Set(comparison.stale.map(({ rule }) => rule))
+  const edit = (target: ReconcileTarget, edits: Edits): void => {
+    const { byPolicy } = placeRules(target, missing, unclosed)
+    const isCompiled = (rule: WrittenRule): boolean => stale.has(rule) || compiledRuleOf(compiled, rule) !== undefined
+    const reprinted = policiesOfFolder(target).filter(
+      (policy) =>
+        (byPolicy.has(policy) || rulesOfPolicy(policy).some((rule) => stale.has(rule))) &&
+        rulesOfPolicy(policy).every(isCompiled) &&
+        canBePrintedAnew(target, policy, isCompiledComment),
+    )
+    applyDifference(
+      target,
+      { before: compiled, after: compiled, stale, added: missing, reprinted, closes: unclosed, parts: [] },
+      edits,
+    )
+  }
+  return { namespace: line.name, lines, edit, withdrawn: [...stale] }
+}
+
+/** Stores an `ask` line for each deleted connection, so that no choice in bulk restores it. */
+function withRemovals(workspace: Workspace, compared: readonly ComparedNamespace[], today: string): Workspace {
+  const lines = compared.flatMap(({ line, lines: { permits, notes }, comparison }) => {
+    const facts = [...permits.map((permit) => permit.facts), ...notes]
+    const decided = new Set(
+      comparison.stale.length === 0 ? [] : facts.flatMap(({ id, title = '' }) => [id, ...connectionsOfTitle(title)]),
+    )
+    return comparison.stale
+      .flatMap(({ marks }) => marks)
+      .filter(({ id, by }) => by !== 'baseline' && !decided.has(id))
+      .flatMap(({ id, title = '' }) => connectionsOfTitle(title).map((own) => ({ id, title: own })))
+      .filter(({ title }) => !decided.has(title))
+      .map((removal) => ({ namespace: line.name, line: printRemoval(removal, today, undefined) }))
+  })
+  return editDecisions(workspace, lines).workspace
+}
+
+/** A review tests each denial against every policy. Here, it counts only if another line is certain to admit it. */
+function conflictsOfSource(workspace: Workspace, setting: LinesSetting): readonly LineConflict[] {
+  const namespaces = compiledNamespacesOf(workspace)
+  const permits = namespaces.flatMap(({ lines }) => lines.permits)
+  const denials = namespaces.flatMap(({ lines }) =>
+    lines.notes.filter(({ verb, subjects }) => verb === 'deny' && subjects !== undefined),
+  )
+  const admitting = denials
+    .flatMap((denial) => conflictsOfDenial(workspace, denial))
+    .filter((conflict) => conflict.kind === 'rule-admits' && conflict.isCertain && conflict.line !== undefined)
+  return distinctValues([
+    ...conflictsOfGuarantees(workspace, workspace, permits, setting),
+    ...conflictsOfEnds(workspace, permits),
+    ...admitting,
+  ])
+}
+
+function inexpressibleWarnings(workspace: Workspace, compared: readonly ComparedNamespace[]): readonly LineWarning[] {
+  const rules = compared.flatMap(({ comparison }) => comparison.inexpressible)
+  return distinctValues(
+    rules.map(
+      ({ source }): LineWarning => ({
+        kind: 'inexpressible',
+        policy: printRef(source.policy),
+        place: placeOfRule(workspace, source),
+      }),
+    ),
+  )
+}

@@ -1,0 +1,95 @@
+/** Gives namespaces the present format before a command that needs it. That changes no rule. */
+
+import { badRequest } from '#diagnosis/context/query-error'
+import { refOf } from '#objects/model/meta'
+import { isOfPortolan } from '#policies/access/access-of'
+import { viewOf } from '#policies/assessment/namespace-view'
+import { storeAccess } from '#policies/plans/store-access'
+import { currentLinesOf } from '#policies/plans/stored-lines'
+import { adoptEdits } from '#policies/plans/upgrade/adopt-edits'
+import { isUnlocked } from '#policies/reconcile/own-policies'
+import { folderOf, policiesOfFolder } from '#policies/reconcile/target'
+import { accessFormat } from '#policies/store/access-file'
+import type { StoredFile } from '#policies/store/decision-store'
+import { parseAccessOf } from '#policies/store/decision-store'
+import { accessPathOf } from '#policies/store/decisions'
+import type { Permit } from '#policies/store/permits'
+import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { accessFileOf, convertedPathsOf, isConverted, storeOf } from '#policies/store/workspace'
+import type { LineWarning } from './lines-report'
+import type { LinesSetting } from './lines-setting'
+import { assessmentOf } from './lines-setting'
+
+/** Returns those of the namespaces that have lines or policies of Portolan's in an earlier format. */
+export function olderNamespacesAmong(workspace: Workspace, namespaces: Iterable<string>): readonly string[] {
+  return [...namespaces].filter((namespace) => {
+    const file = accessFileOf(workspace, namespace)
+    if (file === undefined || isConverted(workspace, namespace)) return false
+    if (parseAccessOf(file).namespaces.includes(namespace)) return true
+    const folder = folderOf(workspace, namespace)
+    // An overlay can deploy the policies of a base, which has their lines.
+    const own = policiesOfFolder(folder).filter(({ meta }) => isOfPortolan(meta) && isUnlocked(folder, refOf(meta)))
+    if (own.length > 0) rejectLostFile(file, namespace)
+    return own.length > 0
+  })
+}
+
+/** Without its lines, every rule would look like one that a person has added. */
+function rejectLostFile(file: StoredFile, namespace: string): void {
+  const isConvertedFile = parseAccessOf(file).format === accessFormat || /^format 3\b/m.test(file.text ?? '')
+  if (!isConvertedFile) return
+  const path = accessPathOf(file.path)
+  throw badRequest(
+    `${file.access === undefined ? `${path} is missing` : `${path} lacks the line "namespace ${namespace}"`}, although Portolan's policies for ${namespace} exist; restore it from version control, or delete those policies`,
+  )
+}
+
+export function convertNamespaces(
+  workspace: Workspace,
+  namespaces: readonly string[],
+  setting: LinesSetting,
+): Workspace {
+  if (namespaces.length === 0) return workspace
+  const assessment = assessmentOf(setting, workspace)
+  const views = namespaces.map((namespace) => viewOf(assessment, namespace))
+  return storeAccess(workspace, assessment, views, { workspace, paths: new Map() }, 'always').workspace
+}
+
+/** Throws unless the lines and the rules of these namespaces agree, because no earlier format says which of them a person has edited. */
+export function rejectEarlierEdits(workspace: Workspace, namespaces: readonly string[], setting: LinesSetting): void {
+  if (namespaces.length === 0) return
+  const assessment = assessmentOf(setting, workspace)
+  const table = workloadsOfStore(storeOf(convertNamespaces(workspace, namespaces, setting)))
+  const differences = namespaces.flatMap((namespace) => {
+    const view = viewOf(assessment, namespace)
+    const { lines, disabled = [] } = adoptEdits(view, currentLinesOf(view))
+    const describe =
+      (problem: string) =>
+      (permit: Permit): string => {
+        const connection = wordsOfAccess(table, permit)
+        const commands = (['allow', 'block'] as const).map((verb) => `\n    ${setting.commandOf(verb, connection)}`)
+        return `  ${connection.join(' -> ')} ${problem}. To keep it or to end it, run one of:${commands.join('')}`
+      }
+    const isCall = ({ facts }: Permit): boolean => facts.lookups === undefined
+    return [
+      ...disabled.filter(isCall).map(describe('has a line, and lacks a rule')),
+      ...lines.permits
+        .filter((permit) => permit.facts.isUnaccepted && isCall(permit))
+        .map(describe('has a rule, and no line')),
+    ]
+  })
+  if (differences.length > 0)
+    throw badRequest(
+      [
+        'no file was changed, because these files have an earlier format, and their lines and rules disagree:',
+        ...new Set(differences),
+      ].join('\n'),
+    )
+}
+
+/** Returns a warning with the access files that had an earlier format before a write. */
+export function conversionWarnings(given: Workspace, workspace: Workspace): readonly LineWarning[] {
+  const paths = convertedPathsOf(given, workspace)
+  return paths.length === 0 ? [] : [{ kind: 'converted', paths }]
+}

@@ -1,0 +1,141 @@
+/** Adds the `workload` lines that typed lines lack, and refuses a line that no rule can follow. */
+
+import { didYouMean } from '#base/closest-name'
+import { isGlob } from '#base/glob'
+import { badRequest } from '#diagnosis/context/query-error'
+import { canHaveName } from '#objects/model/name-policy'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import type { Pattern } from '#policies/patterns/pattern'
+import { isPods } from '#policies/patterns/pattern'
+import { addressesOfCluster, workloadFinderOf } from '#policies/plans/describe-cluster'
+import { problemOfEnd, problemOfServer } from '#policies/reach/check-names'
+import { populationOf } from '#policies/reach/population'
+import { knownDecisions } from '#policies/reconcile/settle-lines'
+import { storeLines } from '#policies/reconcile/store-lines'
+import type { StoredRow } from '#policies/store/access-file'
+import { accessFormat } from '#policies/store/access-file'
+import type { StoredFile } from '#policies/store/decision-store'
+import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
+import type { EndWord } from '#policies/store/lines/end-word'
+import { unresolvedWordsOf } from '#policies/store/lines/expand-row'
+import { maxListedPorts } from '#policies/store/lines/expand-stated'
+import type { PlatformLine } from '#policies/store/lines/platform-line'
+import type { LineContext } from '#policies/store/lines/resolve-word'
+import { isStatedRow } from '#policies/store/lines/row'
+import type { WorkloadTable } from '#policies/store/lines/workload-line'
+import type { MoveSetting } from '#policies/store/move-decisions'
+import { workloadsOfStore } from '#policies/store/relate-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { storeOf, withStoredFiles } from '#policies/store/workspace'
+import type { LinesSetting } from './lines-setting'
+import { assessmentOf } from './lines-setting'
+
+/** Returns the files in which every word of some rows is defined. `placeOf` names such a row in an error, and is false for the others. */
+export function defineWords(
+  workspace: Workspace,
+  placeOf: (row: StoredRow) => string | false,
+  setting: LinesSetting,
+): Workspace {
+  const store = storeOf(workspace)
+  const files = ownFilesOf(store).flatMap((file) => {
+    const { rows, context, format } = parseAccessOf(file)
+    const undefinedRows = rows.flatMap((row) => {
+      const place = placeOf(row)
+      return place !== false && undefinedWordsOf(context, row).length > 0 ? { ...row, place } : []
+    })
+    return format !== accessFormat || undefinedRows.length === 0
+      ? []
+      : withDefinitions(workspace, file, undefinedRows, setting)
+  })
+  return withStoredFiles(workspace, files)
+}
+
+export function undefinedWordsOf(context: LineContext, { row }: StoredRow): readonly EndWord[] {
+  if (isStatedRow(row) && row.fields.get('only') === 'none') return []
+  // The addresses of the nodes are a matter of each directory with rules.
+  return unresolvedWordsOf(context, row).filter(
+    ({ pattern }) => context.namespaces.size > 0 || (pattern !== undefined && isPods(pattern)),
+  )
+}
+
+function withDefinitions(
+  workspace: Workspace,
+  file: StoredFile,
+  rows: readonly StoredRow[],
+  setting: LinesSetting,
+): StoredFile {
+  const { context, hasPlatform } = parseAccessOf(file)
+  const ofFiles = { ...context, workloads: workloadsOfStore(storeOf(workspace)) }
+  for (const stored of rows) for (const word of undefinedWordsOf(ofFiles, stored)) rejectGlob(word, stored.place)
+  const assessment = rows.some((row) => undefinedWordsOf(ofFiles, row).length > 0)
+    ? assessmentOf(setting, workspace, true)
+    : undefined
+  const findWorkloads: WorkloadFinder = (namespace, name) =>
+    ofFiles.workloads.get(`${namespace}/${name}`)?.map((line) => ({ ...line, group: undefined })) ??
+    (assessment ? workloadFinderOf(assessment)(namespace, name) : [])
+  const platform = hasPlatform && assessment ? { ...context.platform, ...addressesOfCluster(assessment) } : undefined
+  const defined = storeLines(file, [], { ...keepingDecisions(workspace), platform, findWorkloads })
+  const next = parseAccessOf(defined).context
+  for (const stored of rows) {
+    const [word] = undefinedWordsOf(next, stored)
+    if (word !== undefined) throw badRequest(`${stored.place}: ${whyUndefined(word, ofFiles.workloads, assessment)}`)
+  }
+  return defined
+}
+
+/** Without objects, no pattern of an earlier release moves, because its exceptions depend on the labels of pods. */
+export function keepingDecisions(workspace: Workspace): Omit<MoveSetting, 'lines' | 'namespaces'> {
+  return { decisions: knownDecisions(workspace), canMove: () => false, guaranteesAround: () => [] }
+}
+
+function rejectGlob({ pattern, text }: EndWord, place: string): void {
+  if (pattern !== undefined && isPods(pattern) && isGlob(pattern.namespace))
+    throw badRequest(
+      `${place}: no rule can name ${text}; write a line for each namespace, or name a label, as in */KEY=VALUE`,
+    )
+}
+
+function whyUndefined(
+  { pattern, text }: EndWord,
+  known: WorkloadTable,
+  assessment: ClusterAssessment | undefined,
+): string {
+  if (pattern?.kind !== 'workload')
+    return `the files lack the addresses of ${text}; add the cluster with --context or --from, or write their subnet`
+  const name = `${pattern.namespace}/${pattern.name}`
+  const hint = didYouMean(name, known.keys())
+  if (hint !== undefined) return `there is no workload ${name}${hint}`
+  const ofObjects = assessment?.inventory.byKey.size ? problemOfEnd(populationOf(assessment), pattern) : undefined
+  const advice = `name its manifests with --from, or add the line "workload ${name} Deployment app=${pattern.name}" with its kind and labels`
+  if (ofObjects === undefined) return `no file says which pods ${name} is; ${advice}`
+  return `${ofObjects}\nIf it is a new workload, ${advice}`
+}
+
+/** Throws if the platform has no rule for a line, or the objects show that it has a Service's name or port. */
+export function rejectUnwritable(
+  { platform }: LineContext,
+  pattern: Pattern,
+  place: string,
+  assessment: ClusterAssessment | undefined,
+): void {
+  const problem = whyNoRule(platform, pattern) ?? (assessment && problemOfServer(assessment.inventory, pattern))
+  if (problem !== undefined) throw badRequest(`${place}: ${problem}`)
+}
+
+function whyNoRule(platform: PlatformLine, { client, server, ports }: Pattern): string | undefined {
+  const { allowsNames, namePolicyKind, lacksIpv6 } = platform
+  if (lacksIpv6 && [client, server].some((end) => end.kind === 'range' && end.prefix.ip.family === 'ipv6'))
+    return 'this network plugin skips a whole policy that has an IPv6 block; write an IPv4 range'
+  if (server.kind !== 'name') return undefined
+  if (!allowsNames)
+    return `this network plugin has no rules for names; write the addresses of ${server.name} as a CIDR, or internet`
+  if (namePolicyKind === undefined) return undefined
+  if (!canHaveName(namePolicyKind, server.name))
+    return `${namePolicyKind.kind} does not accept the name ${server.name}; write its addresses as a CIDR, or internet`
+  const hasRange =
+    ports !== undefined && ports.ranges !== 'any' && ports.ranges.some(({ from, to }) => to - from >= maxListedPorts)
+  return hasRange && namePolicyKind.form === 'matches'
+    ? `a rule of ${namePolicyKind.kind} has only single TCP or UDP ports; list the ports, or write :* for all`
+    : undefined
+}

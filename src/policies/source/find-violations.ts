@@ -1,0 +1,82 @@
+/** Tests lines against the guarantees by their selectors. It needs no pod, so it can be uncertain. */
+
+import type { PortRanges } from '#network/policy/evaluate/connection-set'
+import type { AccessPort } from '#policies/access/access'
+import { accessSides } from '#policies/access/access-line'
+import type { Pattern } from '#policies/patterns/pattern'
+import { everyPort, intersectPorts, portProtocols, portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
+import type { Decisions } from '#policies/store/decisions'
+import type { PatternTest } from '#policies/store/exceptions'
+import { exceptionsAmong } from '#policies/store/exceptions'
+import type { LineContext } from '#policies/store/lines/resolve-word'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
+import type { Permit } from '#policies/store/permits'
+import type { EndRelation } from '#policies/store/relate-ends'
+import { farthestRelation, isEndWithinByNames, isWithinByNames, relateToPattern } from '#policies/store/relate-ends'
+
+export type LineViolation = { readonly permit: Permit; readonly guarantee: StatedPattern; readonly isCertain: boolean }
+
+/** Returns the first guarantee that each permit violates. A certain violation comes before a possible one. */
+export function findViolations(
+  context: LineContext,
+  { patterns }: Decisions,
+  permits: readonly Permit[],
+): readonly LineViolation[] {
+  const isWithin: PatternTest = (inner, outer) => isWithinByNames(context, inner, outer)
+  const guarantees = patterns
+    .filter(({ verb }) => verb === 'deny')
+    .map((guarantee) => ({ guarantee, exceptions: exceptionsAmong(patterns, guarantee, isWithin) }))
+  // Cluster DNS is part of a pattern only if the pattern names it.
+  const calls = permits.filter(({ facts }) => facts.by !== 'platform' && facts.lookups === undefined)
+  return calls.flatMap((permit) => {
+    const found = guarantees.flatMap(({ guarantee, exceptions }) => {
+      const relation = relateToGuarantee(context, permit, guarantee.pattern, exceptions)
+      return relation === 'apart' ? [] : { permit, guarantee, isCertain: relation !== 'may-overlap' }
+    })
+    return found.find(({ isCertain }) => isCertain) ?? found.slice(0, 1)
+  })
+}
+
+function relateToGuarantee(
+  context: LineContext,
+  permit: Permit,
+  guarantee: Pattern,
+  exceptions: readonly StatedPattern[],
+): EndRelation {
+  const [port] = permit.ports
+  const shared = intersectPorts(rangesOfPort(port), portsOfPattern(guarantee))
+  if (shared.size === 0) return 'apart'
+  const relation = farthestRelation(
+    accessSides.map((side) => relateToPattern(context, permit[side], guarantee[side], side)),
+  )
+  if (relation === 'apart') return relation
+  // An exception must have the part that the line and the guarantee have in common.
+  const hasCommonEnds = ({ pattern }: StatedPattern): boolean =>
+    accessSides.every(
+      (side) =>
+        relateToPattern(context, permit[side], pattern[side], side) === 'inside' ||
+        isEndWithinByNames(context, guarantee[side], pattern[side], side),
+    )
+  const left = exceptions
+    .filter(hasCommonEnds)
+    .reduce((ports, { pattern }) => subtractPorts(ports, portsOfPattern(pattern)), shared)
+  if (left.size === 0) return 'apart'
+  const mayBeExcepted = exceptions.some(
+    ({ pattern }) =>
+      accessSides.every((side) =>
+        ['inside', 'may-overlap'].includes(relateToPattern(context, permit[side], pattern[side], side)),
+      ) && subtractPorts(left, portsOfPattern(pattern)).size === 0,
+  )
+  return mayBeExcepted || port.kind === 'named' ? 'may-overlap' : relation
+}
+
+/** A name can stand for any number. */
+function rangesOfPort(port: AccessPort): PortRanges {
+  if (port.kind === 'all') return everyPort
+  const range = port.kind === 'named' ? { from: 1, to: 65_535 } : port
+  return new Map(
+    portProtocols.flatMap((protocol) =>
+      protocol === port.protocol ? [[protocol, [{ from: range.from, to: range.to }]]] : [],
+    ),
+  )
+}

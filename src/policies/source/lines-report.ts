@@ -1,0 +1,75 @@
+/** The result of `policy compile`, `policy allow` and `policy block`, as one serializable value. */
+
+import type { Direction } from '#network/policy/rules/policy-rule'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+
+export type LinesReport = {
+  readonly status: 'ready' | 'not-ready'
+  /** The connections whose rules are added and deleted. With `--check`, nothing is written. */
+  readonly opened: readonly string[]
+  readonly closed: readonly string[]
+  /** The default denies that are added, such as `ingress of shop`. */
+  readonly defaultDenies: readonly string[]
+  /** The lines that `allow` or `block` has added to the access files, and removed from them. */
+  readonly addedLines: readonly string[]
+  readonly removedLines: readonly string[]
+  readonly conflicts: readonly LineConflict[]
+  readonly warnings: readonly LineWarning[]
+}
+
+/** A connection as the two arguments of `policy allow` and `policy block`. */
+export type TypedConnection = readonly [client: string, server: string]
+
+/** Each makes the status `not-ready`. */
+export type LineConflict =
+  /** The policies of one end deny a connection that a line allows. */
+  | {
+      readonly kind: 'end-denies'
+      readonly connection: TypedConnection
+      readonly namespace: string
+      readonly direction: Direction
+    }
+  /** A rule admits a connection that a line denies. `line` is set if a line has that rule. */
+  | {
+      readonly kind: 'rule-admits'
+      readonly connection: TypedConnection
+      readonly policy: string
+      readonly place: string
+      readonly line?: string | undefined
+      readonly isCertain: boolean
+    }
+  /** No policy isolates either end of a connection that a line denies. */
+  | { readonly kind: 'ends-open'; readonly connection: TypedConnection }
+  | {
+      readonly kind: 'guarantee'
+      readonly connection: TypedConnection
+      readonly guarantee: string
+      readonly line: string
+      readonly isCertain: boolean
+    }
+
+export type LineWarning =
+  /** Other lines of a namespace disagree with its rules. */
+  | { readonly kind: 'other-lines'; readonly namespace: string }
+  /** The directory lacks the policies of one end. */
+  | { readonly kind: 'end-unread'; readonly namespace: string; readonly direction: Direction }
+  /** What only the cluster's objects show. */
+  | { readonly kind: 'unchecked'; readonly subject: 'port' | 'mesh' | 'service'; readonly connection: TypedConnection }
+  | { readonly kind: 'inexpressible'; readonly policy: string; readonly place: string }
+  /** An allowed connection lies inside a wider denial, which stays. */
+  | { readonly kind: 'inside-denial'; readonly denial: string }
+  /** The write has converted these files to the present format. */
+  | { readonly kind: 'converted'; readonly paths: readonly string[] }
+
+export const emptyReport: LinesReport = {
+  status: 'ready',
+  opened: [],
+  closed: [],
+  defaultDenies: [],
+  addedLines: [],
+  removedLines: [],
+  conflicts: [],
+  warnings: [],
+}
+
+export type LinesOutcome = { readonly report: LinesReport; readonly edited: Edited }

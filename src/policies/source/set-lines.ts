@@ -1,0 +1,89 @@
+/** `policy allow` and `policy block`: set the lines of one pattern at both ends, and change only their rules. */
+
+import { didYouMean } from '#base/closest-name'
+import { matchesGlob } from '#base/glob'
+import { badRequest } from '#diagnosis/context/query-error'
+import type { Pattern } from '#policies/patterns/pattern'
+import { podEndsOf } from '#policies/patterns/pattern'
+import { hasRuleDifferences } from '#policies/reconcile/compare-lines'
+import { editedSince } from '#policies/reconcile/edit-workspace'
+import { isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
+import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import type { Workspace } from '#policies/store/workspace'
+import { isConverted, policiesInFiles, storeOf } from '#policies/store/workspace'
+import { allowLines } from './allow-lines'
+import { compareSource } from './compare-source'
+import { conversionWarnings, convertNamespaces, olderNamespacesAmong } from './convert-files'
+import type { LinesOutcome, LinesReport, LineWarning } from './lines-report'
+import { emptyReport } from './lines-report'
+import type { LinesSetting } from './lines-setting'
+import type { LinesChoice } from './type-row'
+import { withdrawLines } from './withdraw-lines'
+import { withCurrentCopies } from './write-lines'
+
+/** It throws a `QueryError` for a mistake, and for a connection that a guarantee may forbid. */
+export function setLines(given: Workspace, choice: LinesChoice, setting: LinesSetting): LinesOutcome {
+  const { verb, pattern } = choice
+  const ends = endNamespacesOf(given, pattern)
+  const converted = convertNamespaces(given, namespacesToConvert(given, ends, choice), setting)
+  const namespaces = ends.filter((namespace) => isConverted(converted, namespace))
+  if (namespaces.length === 0) throw noNamespaceError(converted, pattern)
+  const change =
+    verb === 'allow'
+      ? allowLines(converted, choice, namespaces, setting)
+      : withdrawLines(converted, choice, namespaces, setting)
+  const workspace = withCurrentCopies(change.workspace, namespaces)
+  const compared = compareSource(workspace, setting.today, namespaces)
+  const disagreeing = compared.filter(
+    ({ comparison }) => hasRuleDifferences(comparison) || comparison.unlisted.length > 0,
+  )
+  const report: LinesReport = {
+    ...emptyReport,
+    ...changedLinesOf(converted, workspace),
+    status: change.conflicts.length === 0 ? 'ready' : 'not-ready',
+    conflicts: change.conflicts,
+    warnings: [
+      ...change.warnings,
+      ...disagreeing.map(({ line }): LineWarning => ({ kind: 'other-lines', namespace: line.name })),
+      ...conversionWarnings(given, workspace),
+    ],
+  }
+  return { report, edited: editedSince(given, workspace) }
+}
+
+function endNamespacesOf(workspace: Workspace, pattern: Pattern): readonly string[] {
+  const hasEnd = (name: string): boolean => podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, name))
+  return [...workspace].flatMap(([name, input]) => (hasEnd(name) && !input.isOutside ? name : []))
+}
+
+/** A namespace with only handwritten policies gets an access file if they isolate an end, and may not admit the connection. */
+function namespacesToConvert(workspace: Workspace, ends: readonly string[], { verb }: LinesChoice): readonly string[] {
+  const older = olderNamespacesAmong(workspace, ends)
+  const isClosedByHand = (namespace: string): boolean =>
+    !isConverted(workspace, namespace) &&
+    policiesInFiles(workspace, namespace).some((policy) => isolatedDirectionsOf(policy).length > 0)
+  return ends.filter((namespace) => older.includes(namespace) || (verb !== 'none' && isClosedByHand(namespace)))
+}
+
+function noNamespaceError(workspace: Workspace, pattern: Pattern): Error {
+  const names = [...new Set(podEndsOf(pattern).map(({ namespace }) => namespace))]
+  const hint = names.map((name) => didYouMean(name, workspace.keys())).find((one) => one !== undefined)
+  return badRequest(
+    `the directory has no policies for ${names.join(' or ')}${hint ?? '; name the directory that has them, or close that namespace with portolan policy review'}`,
+  )
+}
+
+function changedLinesOf(before: Workspace, after: Workspace): Pick<LinesReport, 'addedLines' | 'removedLines'> {
+  const changed = ownFilesOf(storeOf(after)).flatMap((file) => {
+    const old = storeOf(before).get(file.path)?.file
+    return old === undefined || old.access === file.access
+      ? []
+      : [[old, file].map((one) => new Set(parseAccessOf(one).rows.map(({ text }) => text)))]
+  })
+  const onlyIn = (own = new Set<string>(), other = new Set<string>()): readonly string[] =>
+    [...own].filter((text) => !other.has(text))
+  return {
+    addedLines: [...new Set(changed.flatMap(([old, next]) => onlyIn(next, old)))],
+    removedLines: [...new Set(changed.flatMap(([old, next]) => onlyIn(old, next)))],
+  }
+}

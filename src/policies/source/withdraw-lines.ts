@@ -1,0 +1,224 @@
+/** `policy block`: stores a denial at each end, and removes the lines and the rules inside it. */
+
+import { distinctValues } from '#base/distinct-values'
+import { printRef } from '#base/finding'
+import { isGlob, matchesGlob } from '#base/glob'
+import { badRequest } from '#diagnosis/context/query-error'
+import type { AccessPort } from '#policies/access/access'
+import { accessIn, allPorts } from '#policies/access/access'
+import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
+import { beyond, containsEnd, containsPorts, isSameEnd, within } from '#policies/access/beyond'
+import { sharesPorts } from '#policies/access/overlap'
+import { compile } from '#policies/compile/compile'
+import type { Pattern } from '#policies/patterns/pattern'
+import { isPods, printPattern, printPorts } from '#policies/patterns/pattern'
+import { portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
+import { problemOfServer } from '#policies/reach/check-names'
+import { compiledRuleOf } from '#policies/reconcile/compile-files'
+import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { writtenRulesOf } from '#policies/reconcile/own-policies'
+import { pathsOfAccess } from '#policies/reconcile/rule-paths'
+import { knownDecisions } from '#policies/reconcile/settle-lines'
+import { removeStatedLines } from '#policies/store/access-file'
+import { parseAccessOf } from '#policies/store/decision-store'
+import { printRemoval } from '#policies/store/decisions-text'
+import type { PlatformLine } from '#policies/store/lines/platform-line'
+import { fieldsOf, printRow, rowOfPattern } from '#policies/store/lines/row'
+import { parseConnection } from '#policies/store/parse-subject'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
+import { joinLines } from '#policies/store/permits'
+import { contextOfStore, isWithinByNames } from '#policies/store/relate-ends'
+import { connectionsOfTitle, parseTitledEnd, titleOfPatternEnd, titleOfSide } from '#policies/store/titled-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { storeOf, withStoredFiles } from '#policies/store/workspace'
+import { typedConnectionOf } from './check-new-lines'
+import { conflictsOfDenial, withoutRefuted } from './judge-denial'
+import type { LinesSetting } from './lines-setting'
+import { assessmentOf } from './lines-setting'
+import type { LinesChoice, LinesEdit } from './type-row'
+import { filesOfNamespaces, withRow, writeOfChange } from './type-row'
+import { convertedNamespaceOf, writeLines } from './write-lines'
+
+/** With the verb `none`, it stores no denial, and no choice in bulk takes the removed connections again. */
+export function withdrawLines(
+  given: Workspace,
+  { verb, pattern, reason }: LinesChoice,
+  namespaces: readonly string[],
+  setting: LinesSetting,
+): LinesEdit {
+  const row = rowOfPattern('deny', pattern, fieldsOf({ date: setting.today, reason }))
+  const typed = withRow(given, namespaces, row, setting)
+  const denialsIn = (namespace: string): readonly AccessLine[] => {
+    const { rows } = parseAccessOf(convertedNamespaceOf(typed, namespace).file)
+    return rows.find(({ text }) => text === printRow(row))?.lines ?? []
+  }
+  const denials = denialsIn(namespaces[0] ?? '')
+  for (const namespace of namespaces)
+    rejectDnsCut(convertedNamespaceOf(typed, namespace).target.platform, pattern, denials)
+  rejectServicePort(typed, pattern, denials, setting)
+  const context = contextOfStore(storeOf(typed))
+  const inside = knownDecisions(typed).patterns.filter(
+    (stated) => stated.verb === 'allow' && isWithinByNames(context, stated.pattern, pattern),
+  )
+  const ports = row.ports?.list ?? [allPorts]
+  const holes = denials.flatMap((denial) => accessIn({ ...denial, ports }))
+  const narrowed = withoutDeniedPorts(typed, namespaces, pattern)
+  const isInside = (line: AccessLine): boolean => {
+    if (line.verb === 'deny' || line.by === 'platform') return false
+    if (line.by === 'pattern') return inside.some(({ id }) => id === line.id)
+    return (
+      (line.by !== 'baseline' && hasTitleInside(line, pattern, ports)) ||
+      (line.lookups === undefined && beyond(accessIn(line), holes).length === 0)
+    )
+  }
+  const changes = namespaces.map((namespace) => {
+    const { lines: stored, target } = convertedNamespaceOf(narrowed, namespace)
+    const own = denialsIn(namespace)
+    const removed = joinLines([stored]).filter(isInside)
+    // One decision can have several lines, such as one for its Service, and one for the lookup of its name.
+    const ids = new Set(removed.map(({ id }) => id))
+    const isReplaced = (note: AccessLine): boolean =>
+      note.verb === 'deny' &&
+      own.some(({ id, place }) => id === note.id && (verb === 'none') === (place === note.place))
+    const lines = {
+      permits: stored.permits.filter(({ facts }) => !ids.has(facts.id)),
+      notes: stored.notes.filter((note) => (note.verb === 'deny' ? !isReplaced(note) : !ids.has(note.id))),
+    }
+    const compiled = compile(convertedNamespaceOf(given, namespace).lines, target.platform)
+    const queries = stored.permits.filter(({ facts }) => facts.by === 'platform')
+    const unlisted = writtenRulesOf(target).filter(
+      (rule) => compiledRuleOf(compiled, rule) === undefined && !target.parsed.locks.has(printRef(rule.source.policy)),
+    )
+    const parts = pathsOfAccess(
+      target,
+      beyond(within(unlisted, holes), queries).map(({ source }) => source),
+    )
+    return { removed, write: writeOfChange(given, namespace, lines, { allowed: [], parts }) }
+  })
+  const written = writeLines(
+    narrowed,
+    changes.map(({ write }) => write),
+    ({ id }) => !inside.some((stated) => stated.id === id),
+  )
+  const removals = changes.flatMap(({ removed, write: { namespace } }) =>
+    (verb === 'none' ? removed : []).flatMap(({ id, title = '' }) =>
+      connectionsOfTitle(title).map((own) => ({
+        namespace,
+        line: printRemoval({ id, title: own }, setting.today, reason),
+      })),
+    ),
+  )
+  const workspace = editDecisions(withoutExceptions(written, namespaces, inside), removals).workspace
+  const conflicts = distinctValues(
+    denials
+      .flatMap((denial) => conflictsOfDenial(workspace, denial))
+      .map((conflict) => ({ ...conflict, connection: typedConnectionOf(pattern) })),
+  )
+  return { workspace, conflicts: withoutRefuted(workspace, conflicts, setting), warnings: [] }
+}
+
+/** A rule can have other ends than its connection, such as the addresses of a name. */
+function hasTitleInside({ title = '' }: LineFacts, pattern: Pattern, ports: readonly AccessPort[]): boolean {
+  const connection = parseConnection(title)
+  if (connection === undefined) return false
+  const hasEnd = (side: LineSide, own: string): boolean => {
+    const [end, titled] = [pattern[side], parseTitledEnd(own)]
+    if (titled?.kind === 'name')
+      return end.kind === 'name' ? matchesGlob(end.name, titled.name) : end.kind === 'internet'
+    if (end.kind === 'labels' && titled?.kind === 'workload')
+      return Object.keys(end.labels).length === 0 && matchesGlob(end.namespace, titled.namespace)
+    return titleOfPatternEnd(end, side) === own
+  }
+  const { source, target, protocol, port, endPort = port } = connection
+  return (
+    hasEnd('client', source) &&
+    hasEnd('server', target) &&
+    containsPorts(ports, [{ kind: 'numbers', protocol, from: port, to: endPort }])
+  )
+}
+
+/** A stated line with the same ends and further ports loses the denied ones. */
+function withoutDeniedPorts(workspace: Workspace, namespaces: readonly string[], denied: Pattern): Workspace {
+  const context = contextOfStore(storeOf(workspace))
+  const files = filesOfNamespaces(workspace, namespaces).flatMap((file) => {
+    const access = parseAccessOf(file)
+    const narrowed = access.rows.flatMap(({ row, patterns }) =>
+      patterns.flatMap(({ id, pattern }) => {
+        const { protocol, ranges = 'any' } = pattern.ports ?? {}
+        const left = protocol && subtractPorts(portsOfPattern(pattern), portsOfPattern(denied)).get(protocol)
+        const isNarrowed =
+          ranges !== 'any' &&
+          left !== undefined &&
+          printPorts({ protocol, ranges: left }) !== printPorts({ protocol, ranges })
+        const hasOwnRules = access.rows.every(
+          (other) => other.patterns.length > 0 || other.lines.every((line) => line.id !== id),
+        )
+        if (!isNarrowed || !hasOwnRules || !isWithinByNames(context, { ...pattern, ports: denied.ports }, denied))
+          return []
+        return {
+          id,
+          text: printRow(rowOfPattern('allow', { ...pattern, ports: { protocol, ranges: left } }, row.fields)),
+        }
+      }),
+    )
+    if (narrowed.length === 0) return []
+    const text = removeStatedLines(
+      file.access ?? '',
+      access,
+      narrowed.map(({ id }) => id),
+    )
+    return {
+      ...file,
+      access: [text, ...narrowed.map((one) => one.text), ''].join(text.includes('\r\n') ? '\r\n' : '\n'),
+    }
+  })
+  return withStoredFiles(workspace, files)
+}
+
+/** An exception ends with its pattern, so that a typed line cannot use it later. */
+function withoutExceptions(
+  workspace: Workspace,
+  namespaces: readonly string[],
+  removed: readonly StatedPattern[],
+): Workspace {
+  const exceptions = knownDecisions(workspace).patterns.filter(
+    ({ verb, text }) => verb === 'except' && removed.some((stated) => stated.text === text),
+  )
+  const ids = [...removed, ...exceptions].flatMap(({ id }) => namespaces.map((namespace) => ({ namespace, id })))
+  return removeDecisions(workspace, ids).workspace
+}
+
+function rejectDnsCut({ dns }: PlatformLine, pattern: Pattern, denials: readonly AccessLine[]): void {
+  // Cluster DNS is part of a pattern only if the pattern names it.
+  if (dns === undefined || (isPods(pattern.server) && isGlob(pattern.server.namespace))) return
+  const cutsDns = denials.some(
+    ({ servers, ports }) =>
+      sharesPorts(ports, dns.ports) &&
+      servers.some((server) =>
+        dns.servers.some((own) => isSameEnd(server, own) || (server.kind === 'pods' && containsEnd(server, own))),
+      ),
+  )
+  if (cutsDns)
+    throw badRequest(
+      `no file was changed, because ${printPattern(pattern)} includes cluster DNS, which every pod needs; name the other ports, or a narrower server`,
+    )
+}
+
+/** A denial of a Service's port would leave the port of its pods open. The objects are read only if no line has that port. */
+function rejectServicePort(
+  workspace: Workspace,
+  pattern: Pattern,
+  denials: readonly AccessLine[],
+  setting: LinesSetting,
+): void {
+  if (pattern.server.kind !== 'workload' || pattern.ports === undefined || pattern.ports.ranges === 'any') return
+  const server = titleOfPatternEnd(pattern.server, 'server')
+  const isKnown = knownDecisions(workspace).access.lines.some(
+    (line) =>
+      line.verb !== 'deny' &&
+      titleOfSide(line, 'server') === server &&
+      denials.some(({ ports }) => sharesPorts(ports, line.ports)),
+  )
+  const problem = isKnown ? undefined : problemOfServer(assessmentOf(setting, workspace).inventory, pattern)
+  if (problem !== undefined) throw badRequest(`${printPattern(pattern)}: ${problem}`)
+}

@@ -1,0 +1,121 @@
+/** The last stages of a command that has only the files: it edits the rules, passes the gate, and stores the lines and their copies. */
+
+import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { invariant } from '#base/invariant'
+import { badRequest } from '#diagnosis/context/query-error'
+import type { Meta } from '#objects/model/meta'
+import { decisionsAnnotation } from '#objects/model/policy-kinds'
+import type { Access } from '#policies/access/access'
+import { allowedBy } from '#policies/access/access-line'
+import { printAccess } from '#policies/access/access-text'
+import { gate } from '#policies/final/gate'
+import { findAdmittedDenial } from '#policies/final/gate-denials'
+import { carrierOf, copyOf, hasSameLines } from '#policies/plans/copy-decisions'
+import type { Edits } from '#policies/reconcile/edit-policy'
+import { editPolicies, rejectTemplates } from '#policies/reconcile/edit-workspace'
+import { knownDecisions } from '#policies/reconcile/settle-lines'
+import type { StoreSetting } from '#policies/reconcile/store-lines'
+import { storeLines } from '#policies/reconcile/store-lines'
+import type { ReconcileTarget } from '#policies/reconcile/target'
+import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
+import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
+import { writeCopy } from '#policies/reconcile/write-copy'
+import type { NamespaceLines } from '#policies/store/permits'
+import { joinLines, linesOfPermits } from '#policies/store/permits'
+import { workloadsOfStore } from '#policies/store/relate-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { parseInput, policiesInFiles, storeOf, withStoredFiles } from '#policies/store/workspace'
+import { keepingDecisions } from './define-words'
+
+export type NamespaceWrite = {
+  readonly namespace: string
+  readonly lines: NamespaceLines
+  /** Edits the policies. */
+  readonly edit: (target: ReconcileTarget, edits: Edits) => void
+  /** The access that the policies may lose. */
+  readonly withdrawn: readonly Access[]
+}
+
+/** `workspace` has the typed lines already. `isStated` is false for the line of a pattern that ends with this write. */
+export function writeLines(
+  workspace: Workspace,
+  writes: readonly NamespaceWrite[],
+  isStated?: StoreSetting['isStated'],
+): Workspace {
+  const byNamespace = new Map(writes.map((write) => [write.namespace, write]))
+  const edited = editPolicies(workspace, byNamespace.keys(), (folder, edits) => {
+    const { target } = convertedNamespaceOf(workspace, folder.namespace)
+    byNamespace.get(folder.namespace)?.edit(target, edits)
+    rejectTemplates(folder, edits)
+  }).workspace
+  for (const write of writes) rejectUnchosenRules(workspace, edited, write)
+  const table = workloadsOfStore(storeOf(workspace))
+  const setting = {
+    ...keepingDecisions(workspace),
+    platform: undefined,
+    isStated,
+    findWorkloads: (namespace: string, name: string) => table.get(`${namespace}/${name}`) ?? [],
+  }
+  const stored = writes.map(({ namespace, lines }) => ({ ...convertedNamespaceOf(edited, namespace), lines }))
+  const files = [...groupBy(stored, ({ file }) => file.path).values()].map((sharing) =>
+    storeLines(sharing[0].file, sharing, setting),
+  )
+  return withStoredFiles(edited, files)
+}
+
+export function convertedNamespaceOf(workspace: Workspace, namespace: string): CompiledNamespace {
+  const compiled = compiledNamespaceOf(workspace, namespace)
+  invariant(compiled !== undefined, `the lines of ${namespace} have the present format`)
+  return compiled
+}
+
+/** A failure here is a fault of Portolan, because the rules were compiled from these lines. */
+function rejectUnchosenRules(
+  before: Workspace,
+  after: Workspace,
+  { namespace, lines, withdrawn }: NamespaceWrite,
+): void {
+  const [old = [], next = []] = [before, after].map((workspace) => policiesInFiles(workspace, namespace))
+  const [unchosen] = gate({ before: old, after: next, allowed: allowedBy(linesOfPermits(lines.permits)), withdrawn })
+  if (unchosen !== undefined)
+    throw badRequest(
+      `no file was changed, because the edit would also ${unchosen.isOpened ? 'open' : 'close'} ${printAccess(unchosen)} in ${printRef(unchosen.policy)}; edit the policy by hand`,
+    )
+  const joined = joinLines([lines])
+  const admitted = findAdmittedDenial({ policies: old, lines: joined }, { policies: next, lines: joined })
+  if (admitted !== undefined)
+    throw badRequest(
+      `no file was changed, because ${printRef(admitted.rule.policy)} would admit ${printAccess(admitted.rule)}, which ${admitted.denial.place} denies; edit the policy by hand`,
+    )
+}
+
+/** Returns the namespaces whose default deny has another copy of the decisions than their files. */
+export function outdatedCopiesOf(
+  workspace: Workspace,
+  namespaces: readonly string[],
+): ReadonlyMap<string, { readonly carrier: Meta; readonly text: string }> {
+  const copying = { workspace, decisions: knownDecisions(workspace) }
+  return new Map(
+    namespaces.flatMap((namespace) => {
+      const input = workspace.get(namespace)
+      const carrier = input && carrierOf(parseInput(namespace, input), namespace)
+      if (input === undefined || carrier === undefined || input.isOutside) return []
+      const written = carrier.annotations[decisionsAnnotation] ?? ''
+      const { text } = copyOf(copying, namespace, input)
+      // The copy of 0.11.0 has further guarantees. It stays until a decision changes it.
+      const isCurrent =
+        hasSameLines(written, text) || hasSameLines(written, copyOf(copying, namespace, input, true).text)
+      return isCurrent ? [] : [[namespace, { carrier, text }] as const]
+    }),
+  )
+}
+
+export function withCurrentCopies(workspace: Workspace, namespaces: readonly string[]): Workspace {
+  const outdated = outdatedCopiesOf(workspace, namespaces)
+  if (outdated.size === 0) return workspace
+  return editPolicies(workspace, outdated.keys(), (folder, edits) => {
+    const copy = outdated.get(folder.namespace)
+    if (copy !== undefined) writeCopy(folder, edits, copy.carrier, copy.text)
+  }).workspace
+}

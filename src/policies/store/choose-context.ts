@@ -1,0 +1,82 @@
+/** Chooses the `platform`, `namespace` and `workload` lines on which the other lines of an access file rely. */
+
+import { groupBy } from '#base/group-by'
+import type { AccessEnd } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
+import { distinctEnds } from '#policies/access/access-text'
+import type { PatternEnd } from '#policies/patterns/pattern'
+import type { AccessContent } from './access-content'
+import type { AccessFile } from './access-file'
+import { atomsOf } from './lines/atoms'
+import { chooseWorkloads } from './lines/choose-workloads'
+import type { NamespaceLine } from './lines/namespace-line'
+import { dnsLinesOf } from './lines/namespace-line'
+import type { PlatformLine } from './lines/platform-line'
+import { unknownPlatform } from './lines/platform-line'
+import type { LineContext } from './lines/resolve-word'
+import { rowOfPattern, workloadEndsOf } from './lines/row'
+import type { StatedPattern } from './pattern-decisions'
+
+export function chooseContext(old: AccessFile, content: AccessContent, lines: readonly AccessLine[]): LineContext {
+  const rows = [
+    ...old.rows.map(({ row }) => row),
+    ...content.patterns.map(({ pattern }) => rowOfPattern('allow', pattern, new Map())),
+  ]
+  const given = content.platform ?? unknownPlatform
+  const namespaces = new Map(content.namespaces.map((line) => [line.name, { ...line, lacksDns: false }]))
+  const queries = lines.filter(({ by }) => by === 'platform')
+  const stored = new Set(atomsOf(queries, { namespaces }))
+  const hasDns = (line: NamespaceLine, dns: PlatformLine['dns']): boolean => {
+    const atoms = atomsOf(dnsLinesOf(line, { ...given, dns }), { namespaces })
+    return atoms.length > 0 && atoms.every((atom) => stored.has(atom))
+  }
+  const ofRules = [...groupBy(queries, ({ id }) => id).values()].map((same) => ({
+    servers: distinctEnds(same.flatMap(({ servers }) => servers)),
+    ports: same.flatMap(({ ports }) => ports),
+  }))
+  const known = [old.context.platform.dns, ...ofRules]
+  const dns =
+    known.find((one) => [...namespaces.values()].some((line) => hasDns(line, one))) ??
+    old.context.platform.dns ??
+    given.dns
+  const addressesOf = (
+    kind: 'nodes' | 'api-server',
+    present: readonly AccessEnd[] | undefined,
+  ): readonly AccessEnd[] | undefined => {
+    const isNamed = rows.some(({ clients, servers }) =>
+      [...clients, ...servers].some(({ pattern }) => pattern?.kind === kind),
+    )
+    return isNamed && !given.hasCiliumPolicies
+      ? (addressesOfStated(content.patterns, lines, kind) ?? present)
+      : undefined
+  }
+  const { nodes = given.nodes, apiServers = given.apiServers } = old.context.platform
+  return {
+    platform: { ...given, dns, nodes: addressesOf('nodes', nodes), apiServers: addressesOf('api-server', apiServers) },
+    namespaces: new Map(
+      [...namespaces].map(([name, line]) => [
+        name,
+        { ...line, lacksDns: line.egress === 'closed' && !hasDns(line, dns) },
+      ]),
+    ),
+    workloads: chooseWorkloads({
+      stored: old.context.workloads,
+      lines: [...lines, ...(content.disabled ?? [])],
+      named: rows.flatMap(workloadEndsOf),
+      findWorkloads: content.findWorkloads,
+    }),
+  }
+}
+
+/** Returns the addresses that the rules of a stated line have for a keyword. */
+function addressesOfStated(
+  patterns: readonly StatedPattern[],
+  lines: readonly AccessLine[],
+  kind: PatternEnd['kind'],
+): readonly AccessEnd[] | undefined {
+  return patterns
+    .filter(({ pattern }) => [pattern.client.kind, pattern.server.kind].includes(kind))
+    .map(({ id }) => lines.filter((line) => line.id === id).flatMap(({ clients, servers }) => [...clients, ...servers]))
+    .map((ends) => distinctEnds(ends.filter((end) => end.kind === 'range')))
+    .find(({ length }) => length > 0)
+}

@@ -1,0 +1,119 @@
+/** The line `workload NAMESPACE/NAME KIND LABELS`: the pods for which a name stands. A second line adds a selector. */
+
+import { undefinedOnError } from '#base/failure'
+import { isGlob } from '#base/glob'
+import { groupBy } from '#base/group-by'
+import { badRequest } from '#diagnosis/context/query-error'
+import { kindOfAlias } from '#objects/model/kind-aliases'
+import type { AccessEnd, SelectedPods } from '#policies/access/access'
+import { printAccessEnd, printAccessEnds } from '#policies/access/access-text'
+import type { PatternEnd } from '#policies/patterns/pattern'
+import { parseFieldsOf, printWithFields, splitAtFields } from '#policies/store/line-fields'
+import type { EndWord } from './end-word'
+import { parseEndWord, wordOfPattern } from './end-word'
+
+export type WorkloadLine = {
+  readonly namespace: string
+  readonly name: string
+  readonly kind: string
+  readonly selectors: readonly SelectedPods[]
+  /** The stated group to which its pods belong. */
+  readonly group?: AccessEnd | undefined
+}
+
+/** The workloads by `NAMESPACE/NAME`. Two of different kinds can share a name. */
+export type WorkloadTable = ReadonlyMap<string, readonly WorkloadLine[]>
+
+/** `text` follows the verb. */
+export function parseWorkloadLine(
+  text: string,
+  place: string,
+): { readonly line: WorkloadLine; readonly remark: string } {
+  const [head, rest] = splitAtFields(text)
+  const [title = '', kind = '', labels, further] = head.split(/\s+/)
+  if (labels === undefined || further !== undefined || !/^\w+$/.test(kind))
+    throw badRequest(
+      `${place}: expected "workload NAMESPACE/NAME KIND LABELS", as in "workload shop/web Deployment app=web"`,
+    )
+  const { pattern } = parseEndWord(title, 'server', place)
+  if (pattern?.kind !== 'workload' || pattern.workloadKind !== undefined || isGlob(pattern.namespace))
+    throw badRequest(`${place}: expected NAMESPACE/NAME after "workload"`)
+  const { namespace, name } = pattern
+  const { values, remark } = parseFieldsOf(rest, ['group'], place)
+  const group = values.get('group')
+  const line = {
+    namespace,
+    name,
+    kind: kindOfAlias(kind.toLowerCase()) ?? kind,
+    selectors: [parsePodsWord(`${namespace}/${labels}`, place)],
+    group: group === undefined ? undefined : parsePodsWord(group, place),
+  }
+  return { line, remark }
+}
+
+export function parsePodsWord(text: string, place: string): SelectedPods {
+  const { end } = parseEndWord(text, 'server', place)
+  if (end?.kind === 'pods') return end
+  throw badRequest(`${place}: expected labels such as app=web, and found ${text}`)
+}
+
+export function printWorkloadLines({ namespace, name, kind, selectors, group }: WorkloadLine): readonly string[] {
+  return selectors.map((selector) =>
+    printWithFields(`workload ${namespace}/${name} ${kind} ${printLabelsOf(selector)}`, {
+      group: group && printAccessEnd(group),
+    }),
+  )
+}
+
+/** Returns the text of the pods of one namespace, without that namespace. */
+export function printLabelsOf(end: AccessEnd): string {
+  return printAccessEnd(end).replace(/^[^/]*\//, '')
+}
+
+/** The same as the key of its owner in a record, from which the id of a connection is made. */
+export function keyOfWorkload({ namespace, kind, name }: Pick<WorkloadLine, 'namespace' | 'kind' | 'name'>): string {
+  return `${namespace}/${kind}/${name}`
+}
+
+export function indexWorkloads(lines: readonly WorkloadLine[]): WorkloadTable {
+  const joined = [...groupBy(lines, keyOfWorkload).values()].map((same) => ({
+    ...same[0],
+    selectors: [
+      ...new Map(same.flatMap(({ selectors }) => selectors).map((end) => [printAccessEnd(end), end])).values(),
+    ],
+    group: same.find(({ group }) => group !== undefined)?.group,
+  }))
+  return groupBy(joined, ({ namespace, name }) => `${namespace}/${name}`)
+}
+
+export type WorkloadEnd = Extract<PatternEnd, { readonly kind: 'workload' }>
+
+export function workloadsAt(
+  table: WorkloadTable,
+  { namespace, name, workloadKind }: WorkloadEnd,
+): readonly WorkloadLine[] {
+  return (table.get(`${namespace}/${name}`) ?? []).filter(
+    ({ kind }) => (workloadKind ?? kind.toLowerCase()) === kind.toLowerCase(),
+  )
+}
+
+/** Returns the shortest word for a workload. It has the kind only if another workload has the same name. */
+export function wordOfWorkload(table: WorkloadTable, { namespace, name, kind }: WorkloadLine): EndWord {
+  const isUnique = (table.get(`${namespace}/${name}`) ?? []).length < 2
+  return wordOfPattern({ kind: 'workload', namespace, name, ...(!isUnique && { workloadKind: kind.toLowerCase() }) })
+}
+
+/** False for a workload whose line could not be read again, such as one without labels. */
+export function isPrintableWorkload(line: WorkloadLine): boolean {
+  const isReadAgain = (text: string, at: number): boolean => {
+    const parsed = undefinedOnError(() => parseWorkloadLine(text.replace(/^\w+ /, ''), '').line)
+    const selector = line.selectors[at]
+    return (
+      parsed !== undefined &&
+      selector !== undefined &&
+      keyOfWorkload(parsed) === keyOfWorkload(line) &&
+      printAccessEnds(parsed.selectors) === printAccessEnd(selector)
+    )
+  }
+  return line.selectors.length > 0 && printWorkloadLines(line).every(isReadAgain)
+}

@@ -1,0 +1,75 @@
+/** The sentences about the lines of a change: lifted denials, rules at one end, and lines without their rules. */
+
+import { distinctValues } from '#base/distinct-values'
+import { undefinedOnError } from '#base/failure'
+import { shellCommand } from '#base/shell-command'
+import { joinWithLimit } from '#base/text'
+import type { LineUncompiled } from '#policies/change/codes/line-uncompiled'
+import type { ChangedDecision, ChangeReview } from '#policies/change/review-change'
+import type { ChangeSummary } from '#policies/change/summarize-change'
+import { parsePattern } from '#policies/patterns/parse-pattern'
+import type { Block, FactLine } from './layout'
+import { wordPlaces } from './place-words'
+
+/** An approver must not miss these, so they begin the first line. */
+export function wordLiftedDenials({ decisions, summary }: ChangeReview): readonly string[] {
+  const isKept = ({ id, title }: ChangedDecision): boolean =>
+    decisions.some((one) => one.change === 'added' && one.verb === 'deny' && (one.id === id || one.title === title))
+  const removed = decisions.filter(
+    (one) => one.change === 'removed' && one.verb === 'deny' && !one.isOffer && !isKept(one),
+  )
+  const lifted = [...new Set(removed.map(({ title }) => title))]
+  const [inside, ...others] = summary.linesInDenials ?? []
+  return [
+    ...(lifted.length === 0 ? [] : [`The change lifts the denial of ${joinWithLimit(lifted, 2)}.`]),
+    ...(inside === undefined
+      ? []
+      : [
+          `The change allows ${inside.connection} inside the denial of ${inside.denial}${others.length === 0 ? '' : `, and ${others.length} more`}.`,
+        ]),
+  ]
+}
+
+export function wordOneEnded({ oneEnded = [] }: ChangeSummary): readonly string[] {
+  return oneEnded.map(
+    ({ connection, place, namespace, direction }) =>
+      `${connection.join(' → ')} has a new rule at one end (${wordPlaces([place])}), and the ${direction} of ${namespace} still denies it`,
+  )
+}
+
+export function wordUncompiled({ opened, closed, defaultDenies, undefinedLines }: LineUncompiled): {
+  readonly facts: readonly FactLine[]
+} {
+  const linesOf = (texts: readonly string[], problem: string): readonly FactLine[] =>
+    texts.length === 0 ? [] : [{ label: 'Why', text: `${joinWithLimit(texts, 5)}: ${problem}` }]
+  const facts = [
+    ...linesOf(opened, 'a line allows this, and no rule does'),
+    ...linesOf(closed, 'no line allows this any more, and a rule still does'),
+    ...linesOf(defaultDenies, 'the namespace line has this default deny, and no policy does'),
+    ...linesOf(undefinedLines, 'this line has no rules yet'),
+  ]
+  return {
+    facts: facts.length > 0 ? facts : [{ label: 'Why', text: 'a line or a group has changed, and its rules have not' }],
+  }
+}
+
+export function layOutLineSteps({ items, summary }: ChangeReview, directory = 'DIR'): readonly Block[] {
+  const connections = distinctValues((summary.oneEnded ?? []).map(({ connection }) => connection)).filter(
+    (connection) => undefinedOnError(() => parsePattern(connection.join(' -> '), '')) !== undefined,
+  )
+  const compiling: Block = {
+    kind: 'commands',
+    label: 'To fix',
+    intro: 'Make the policies follow the lines, and commit the result:',
+    commands: [shellCommand`portolan policy compile ${directory}`],
+  }
+  const allowing = connections.slice(0, 5).map(
+    ([client, server], at): Block => ({
+      kind: 'commands',
+      label: at === 0 ? 'To allow' : '',
+      ...(at === 0 && { intro: 'This adds the line, and the rule that the other end lacks:' }),
+      commands: [shellCommand`portolan policy allow ${client} ${server} ${directory}`],
+    }),
+  )
+  return [...(items.some(({ code }) => code === 'line-uncompiled') ? [compiling] : []), ...allowing]
+}

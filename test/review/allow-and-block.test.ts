@@ -1,0 +1,112 @@
+/** `policy allow` and `policy block` change one connection at both ends, without an id, flows or a cluster. */
+import { describe, expect, test } from 'vitest'
+import { closedSource, ofPay, ofShop, sourceSketch } from '../support/closed-source'
+import { linesWithVerb } from '../support/stored-lines'
+
+describe('policy allow', () => {
+  test('adds one line to one text file for a connection inside a namespace', async () => {
+    const shop = await closedSource()
+    const before = shop.files()
+    expect(await shop.allow('shop/mail', 'shop/db:5432', '--reason', 'reports')).toMatchObject({ code: 0, err: '' })
+    const added = Object.entries(shop.files())
+      .filter(([name]) => name.endsWith('.txt'))
+      .flatMap(([name, text]) => text.split('\n').filter((line) => !before[name].split('\n').includes(line)))
+    expect(added).toEqual(['allow shop/mail -> shop/db:5432 | reason="reports"'])
+    expect(await shop.works('shop/mail', 'shop/db:5432')).toBe(true)
+  })
+
+  test('writes a line and a rule at each end of a connection between namespaces', async () => {
+    const shop = await closedSource()
+    expect((await shop.allow('shop/web', 'pay/ledger:9000')).code).toBe(0)
+    for (const file of [ofShop, ofPay]) expect(shop.read(file)).toContain('allow shop/web -> pay/ledger:9000')
+    expect([await shop.works('shop/web', 'pay/ledger:9000'), (await shop.compile('--check')).code]).toEqual([true, 0])
+  })
+
+  test('gives the policies of the typed line, and of the flag of the review', async () => {
+    const [byCommand, byLine, byFlag] = [await closedSource(), await closedSource(), await closedSource()]
+    await byCommand.allow('shop/mail', 'shop/db:5432')
+    byLine.type(ofShop, 'allow shop/mail -> shop/db:5432')
+    await byLine.compile()
+    await byFlag.review('--allow', 'shop/mail -> shop/db:5432')
+    expect([byLine.specs(), byFlag.specs()]).toEqual([byCommand.specs(), byCommand.specs()])
+  })
+
+  test('is refused inside a guarantee', async () => {
+    const shop = await closedSource(sourceSketch, '--deny', 'shop/web -> pay/*')
+    const before = shop.files()
+    const { code, err } = await shop.allow('shop/web', 'pay/ledger:9000')
+    expect([code, shop.files(), err]).toEqual([2, before, expect.stringContaining('shop/web -> pay/*')])
+  })
+
+  test('undoes a block', async () => {
+    const shop = await closedSource()
+    await shop.block('shop/api', 'pay/gateway:8443')
+    expect((await shop.allow('shop/api', 'pay/gateway:8443')).code).toBe(0)
+    expect([ofShop, ofPay].flatMap((file) => linesWithVerb(shop.read(file), 'deny'))).toEqual([])
+    expect(await shop.works('shop/api', 'pay/gateway:8443')).toBe(true)
+  })
+})
+
+describe('policy block', () => {
+  test('deletes the rules at both ends, and the review keeps the connection blocked', async () => {
+    const shop = await closedSource()
+    expect(await shop.block('shop/api', 'pay/gateway:8443')).toMatchObject({ code: 0, err: '' })
+    for (const file of [ofShop, ofPay])
+      expect(linesWithVerb(shop.read(file), 'deny')).toEqual(['deny shop/api -> pay/gateway:8443'])
+    expect(await shop.review('--allow', 'usual')).toMatchObject({ code: 0, items: [] })
+    expect(await shop.works('shop/api', 'pay/gateway:8443')).toBe(false)
+  })
+
+  test('without a port takes every line between the two', async () => {
+    const shop = await closedSource()
+    await shop.allow('shop/api', 'shop/db:9187')
+    expect((await shop.block('shop/api', 'shop/db')).code).toBe(0)
+    expect([await shop.works('shop/api', 'shop/db:5432'), await shop.works('shop/api', 'shop/db:9187')]).toEqual([
+      false,
+      false,
+    ])
+  })
+
+  test('has status 1 if a handwritten policy still admits the connection, and names it', async () => {
+    const shop = await closedSource()
+    shop.write(
+      'policies/shop/ours.yaml',
+      'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: inside, namespace: shop}\nspec:\n  podSelector: {}\n  ingress: [{from: [{podSelector: {}}]}]\n  egress: [{to: [{podSelector: {}}]}]\n',
+    )
+    expect(await shop.block('shop/api', 'shop/db:5432')).toMatchObject({
+      code: 1,
+      out: expect.stringContaining('shop/inside'),
+    })
+  })
+
+  test('refuses to cut DNS', async () => {
+    const shop = await closedSource()
+    const before = shop.files()
+    expect([(await shop.block('shop/api', 'kube-system/*')).code, shop.files()]).toEqual([2, before])
+  })
+
+  test('is what a violated guarantee offers', async () => {
+    const shop = await closedSource()
+    expect((await shop.print('--deny', 'shop/api -> shop/db:5432')).out).toContain('policy block shop/api shop/db:5432')
+    await shop.block('shop/api', 'shop/db:5432')
+    expect((await shop.review()).code).toBe(0)
+  })
+})
+
+test('a connection that --remove has taken away keeps its reason, and is not taken in bulk again', async () => {
+  const shop = await closedSource()
+  await shop.review('--remove', 'shop/api -> shop/db:5432', '--reason', 'moved to the queue')
+  expect(shop.read('policies/shop/portolan-decisions.txt')).toContain('moved to the queue')
+  expect((await shop.review('--allow', 'usual')).items.map(({ title }) => title)).toEqual(['shop/api → shop/db:5432'])
+  expect(await shop.works('shop/api', 'shop/db:5432')).toBe(false)
+})
+
+test('the first write into format 2 says that CI needs this release', async () => {
+  const shop = await closedSource()
+  const older = 'allow 0123abcd shop/app=api -> shop/app=db on 5432 | by=id client=Deployment/api server=Deployment/db'
+  shop.write(ofShop, `format 2\nnamespace shop\n${older}\n`)
+  expect(JSON.stringify(await shop.review())).not.toContain('review.format-converted')
+  const { findings } = await shop.review('--allow', 'shop/mail -> shop/db:5432')
+  expect(findings).toContainEqual(expect.objectContaining({ code: 'review.format-converted' }))
+  expect((await shop.compile('--check')).code).toBe(0)
+})

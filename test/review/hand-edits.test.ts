@@ -1,0 +1,190 @@
+/** `policy compile`: each edit by hand of the lines or of the policies. */
+import { rmSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { closedSource, ofPay, ofShop, sourceSketch } from '../support/closed-source'
+
+const ofDb = 'policies/shop/shop.db-deployment.networkpolicy.yaml'
+const ruleForWeb =
+  '    - from: [{podSelector: {matchLabels: {app: web}}}]\n      ports: [{port: 5432, protocol: TCP}]\n'
+
+async function withWait() {
+  const shop = await closedSource()
+  shop.record({ ...sourceSketch, calls: [...sourceSketch.calls, ['shop/web', 'shop/db', 5432, [9]]] })
+  const { items } = await shop.review()
+  await shop.review('--ask', items.find(({ title }) => title === 'shop/web → shop/db:5432').id)
+  return shop
+}
+
+describe.each([
+  ['with', false],
+  ['without', true],
+])('%s the comments of the policies', (_, dropsComments) => {
+  async function open(opening = closedSource) {
+    const shop = await opening()
+    if (dropsComments) shop.dropComments()
+    return shop
+  }
+
+  test('unchanged files agree, and stay as they are', async () => {
+    const shop = await open()
+    const before = shop.files()
+    expect([(await shop.compile('--check')).code, (await shop.compile()).code]).toEqual([0, 0])
+    expect(shop.files()).toEqual(before)
+  })
+
+  test('a typed line gets a rule at each end', async () => {
+    const shop = await open()
+    shop.type(ofShop, 'allow shop/web -> shop/db:5432')
+    const before = shop.files()
+    expect([(await shop.compile('--check')).code, shop.files()]).toEqual([1, before])
+    expect(await shop.compile()).toMatchObject({ code: 0, out: expect.stringContaining('shop/web → shop/db:5432') })
+    expect(await shop.works('shop/web', 'shop/db:5432')).toBe(true)
+  })
+
+  test('a deleted rule is written again', async () => {
+    const shop = await open()
+    const before = shop.specs()
+    rmSync(shop.path(ofDb))
+    expect([(await shop.compile()).code, shop.specs()]).toEqual([0, before])
+  })
+
+  test('an added rule stops it, with the line that keeps the rule and the command that deletes it', async () => {
+    const shop = await open()
+    shop.edit(ofDb, (text) => text + ruleForWeb)
+    const before = shop.files()
+    const { code, err } = await shop.compile()
+    expect([code, shop.files()]).toEqual([2, before])
+    expect(err).toMatch(/allow shop\/web -> shop\/db:5432.*policy block shop\/web shop\/db:5432/s)
+  })
+
+  test.each([
+    ['allow', true],
+    ['deny', false],
+  ])('a wait that becomes %s is answered', async (verb, works) => {
+    const shop = await open(withWait)
+    shop.edit(ofShop, (text) => text.replace(/^wait /m, `${verb} `))
+    expect((await shop.compile()).code).toBe(0)
+    expect(await shop.review()).toMatchObject({ code: 0, waiting: [] })
+    expect(await shop.works('shop/web', 'shop/db:5432')).toBe(works)
+  })
+
+  test('a comment, a label and a policy of a person stay', async () => {
+    const shop = await open()
+    const own =
+      'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: ours, namespace: shop}\nspec:\n  podSelector: {matchLabels: {app: mail}}\n  ingress: [{ports: [{port: 25}]}]\n'
+    shop.write('policies/shop/ours.yaml', own)
+    shop.edit(ofDb, (text) => `# Ask the database team.\n${text}`)
+    shop.type(ofShop, '# The nightly report', 'allow shop/mail -> shop/db:5432')
+    expect((await shop.compile()).code).toBe(0)
+    expect(shop.read('policies/shop/ours.yaml')).toBe(own)
+    expect(shop.read(ofDb)).toContain('# Ask the database team.')
+    expect(shop.read(ofShop)).toContain('# The nightly report\nallow shop/mail -> shop/db:5432')
+  })
+})
+
+describe('a deleted line', () => {
+  test('loses its rules, and no choice in bulk restores them', async () => {
+    const shop = await closedSource()
+    shop.deleteLine(ofShop, 'allow shop/api -> shop/db')
+    expect(await shop.compile()).toMatchObject({ code: 0, out: expect.stringContaining('shop/api → shop/db:5432') })
+    expect((await shop.review('--allow', 'usual')).code).toBe(1)
+    expect(await shop.works('shop/api', 'shop/db:5432')).toBe(false)
+  })
+
+  test('stops the command if no comment shows that the rules were compiled for it', async () => {
+    const shop = await closedSource()
+    shop.dropComments()
+    shop.deleteLine(ofShop, 'allow shop/api -> shop/db')
+    expect(await shop.compile()).toMatchObject({ code: 2, err: expect.stringContaining('policy block shop/api') })
+  })
+
+  test('of a wait blocks its connection, which is a question again', async () => {
+    const shop = await withWait()
+    shop.deleteLine(ofShop, 'wait ')
+    expect((await shop.compile()).code).toBe(0)
+    expect(await shop.works('shop/web', 'shop/db:5432')).toBe(false)
+    expect((await shop.review()).items.map(({ title }) => title)).toEqual(['shop/web → shop/db:5432'])
+  })
+
+  test('of a denial opens what a wider line allows', async () => {
+    const shop = await closedSource()
+    await shop.allow('shop/web', '10.20.0.0/22:5432')
+    await shop.block('shop/web', '10.20.1.9:5432')
+    expect(await shop.works('shop/web', '10.20.1.9:5432')).toBe(false)
+    shop.deleteLine(ofShop, 'deny ')
+    expect((await shop.compile()).code).toBe(0)
+    expect(await shop.works('shop/web', '10.20.1.9:5432')).toBe(true)
+  })
+
+  test('of the namespace stops the command', async () => {
+    const shop = await closedSource()
+    shop.deleteLine(ofShop, 'namespace ')
+    expect(await shop.compile()).toMatchObject({ code: 2, err: expect.stringContaining('namespace shop') })
+  })
+})
+
+test('a deleted access file stops the command', async () => {
+  const shop = await closedSource()
+  rmSync(shop.path(ofShop))
+  const before = shop.files()
+  expect([(await shop.compile()).code, shop.files()]).toEqual([2, before])
+})
+
+test('every policy follows from the lines alone', async () => {
+  const shop = await withWait()
+  await shop.allow('shop/api', 'internet:443')
+  await shop.block('shop/api', '203.0.114.66')
+  const before = shop.specs()
+  shop.deletePolicies()
+  expect([(await shop.compile()).code, shop.specs()]).toEqual([0, before])
+})
+
+describe('a line at one end only', () => {
+  test('is compiled there, and the other end is named with the command that settles it', async () => {
+    const shop = await closedSource()
+    shop.type(ofShop, 'allow shop/web -> pay/ledger:9000')
+    const { code, out } = await shop.compile()
+    expect([code, out]).toEqual([1, expect.stringContaining('policy allow shop/web pay/ledger:9000')])
+    expect(shop.read(ofShop)).toContain('workload pay/ledger Deployment app=ledger')
+    expect(await shop.works('shop/web', 'pay/ledger:9000')).toBe(false)
+    shop.type(ofPay, 'allow shop/web -> pay/ledger:9000')
+    expect((await shop.compile()).code).toBe(0)
+    expect(await shop.works('shop/web', 'pay/ledger:9000')).toBe(true)
+  })
+
+  test('is also reported after a deletion', async () => {
+    const shop = await closedSource()
+    shop.deleteLine(ofPay, 'allow shop/api -> pay/gateway')
+    expect((await shop.compile()).code).toBe(1)
+    expect(await shop.works('shop/api', 'pay/gateway:8443')).toBe(false)
+  })
+})
+
+test('a misspelled workload is named with its line and the nearest name, and nothing is written', async () => {
+  const shop = await closedSource()
+  shop.type(ofShop, 'allow shop/mail -> shop/db:5432', 'allow shop/wbe -> shop/db:5432')
+  const before = shop.files()
+  const { code, err } = await shop.compile('--from', './cluster.yaml')
+  expect([code, shop.files()]).toEqual([2, before])
+  expect(err).toMatch(/portolan-access\.txt:\d+.*shop\/wbe.*shop\/web/s)
+})
+
+test('a typed line is no exception to a guarantee', async () => {
+  const shop = await closedSource(sourceSketch, '--deny', 'shop/web -> shop/db')
+  shop.type(ofShop, 'allow shop/web -> shop/db:5432')
+  expect((await shop.compile()).code).not.toBe(0)
+  expect((await shop.review()).code).toBe(1)
+})
+
+test('another write leaves a typed line uncompiled, and warns of it', async () => {
+  const shop = await closedSource()
+  shop.type(ofShop, 'allow shop/web -> shop/db:5432')
+  expect(await shop.allow('shop/mail', 'shop/db:5432')).toMatchObject({
+    out: expect.stringContaining('policy compile'),
+  })
+  expect([await shop.works('shop/web', 'shop/db:5432'), await shop.works('shop/mail', 'shop/db:5432')]).toEqual([
+    false,
+    true,
+  ])
+  expect(shop.read(ofShop)).toContain('allow shop/web -> shop/db:5432')
+})
