@@ -105,8 +105,7 @@ test('the first write into format 2 says that CI needs this release', async () =
   const shop = await closedSource()
   const older = 'allow 0123abcd shop/app=api -> shop/app=db on 5432 | by=id client=Deployment/api server=Deployment/db'
   shop.write(ofShop, `format 2\nnamespace shop\n${older}\n`)
-  expect(JSON.stringify(await shop.review())).not.toContain('review.format-converted')
-  const { findings } = await shop.review('--allow', 'shop/mail -> shop/db:5432')
-  expect(findings).toContainEqual(expect.objectContaining({ code: 'review.format-converted' }))
+  expect((await shop.review()).err).toBe('')
+  expect((await shop.review('--allow', 'shop/mail -> shop/db:5432')).err).toMatch(/format 3.*CI to 0\.13\.0/)
   expect((await shop.compile('--check')).code).toBe(0)
 })
