@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { ReportedFlow } from '#wire/agent-report'
 import type { WantedEvent } from '#wire/applied-record'
 import { second } from '../store/fixtures'
-import { call, policyOf, report, shopObjects, skipToNextReview, viaService, worker } from './closed-shop'
+import { call, policyOf, report, shopObjects, skipToNextReview, viaService, web, worker } from './closed-shop'
 import { describeBroker } from './engines'
 import { fixedFeed } from './fixed-feed'
 
@@ -22,13 +22,15 @@ describeBroker({ objects: fixedFeed([...shopObjects, allowing]) }, (broker) => {
       uid: `uid-${n}`,
       address: `10.244.0.1${n}`,
     }))
+    // Another client was refused shortly before, which does not show that the server was down.
+    const ofRollout = [call(web, ago(600), viaService), ...refused([510], web)]
     const readEvents = async (flows: readonly ReportedFlow[]) => {
       await report(broker(), flows, replicas)
       skipToNextReview(broker(), 61)
       const { items } = await broker().send<{ items: WantedEvent[] }>('/api/v1/policy-events', {})
       return items.filter(({ message }) => message.includes('at the start'))
     }
-    expect(await readEvents(replicas.flatMap((pod, at) => refused([500 - at], pod)))).toMatchObject([
+    expect(await readEvents([...ofRollout, ...replicas.flatMap((pod, at) => refused([500 - at], pod))])).toMatchObject([
       {
         reason: 'AllowedConnectionFailing',
         object: { name: 'worker' },

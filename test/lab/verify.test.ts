@@ -168,7 +168,9 @@ describeLab('policy verify', () => {
     expect(stdout).toMatch(/^### UNKNOWN: 2 of 26 nodes blocked every denied connection\. 24 could not/)
     expect(stdout).toContain('ingress and egress, because its pod did not start: OutOfpods')
     expect(stdout).toMatch(/only the nodes that match .*!=other, at \d{4}-\d\d-\d\dT[\d:]{8}Z/)
-    expect(stdout).toContain('**Left out:**\n- UDP and SCTP\n- Pods on the host network\n')
+    expect(stdout).toContain(
+      '**Left out:**\n- UDP and SCTP\n- Pods on the host network\n- The first moment of a new pod',
+    )
     expect(stdout).toMatch(
       /^\| b \| egress \| inside the node \| ClusterIP \| IPv6 \| blocked( \| portolan-verify-\S+ on b){2} \|$/m,
     )

@@ -26,8 +26,8 @@ type Verification = Occasion &
 /** No run of the test covers these. */
 const neverCovered = [
   'UDP and SCTP',
-  'The first moment of a new pod, in which some plugins leave it open or refuse its allowed calls',
   'Pods on the host network',
+  'The first moment of a new pod, in which some plugins leave it open or refuse its allowed calls',
   'Traffic to the internet, or through a NodePort or a load balancer',
   'Pods that bypass the network plugin, such as those with their own security groups',
   'What your own policies allow',

@@ -112,7 +112,10 @@ function wasServerUp(assessment: ClusterAssessment, need: Need, others: readonly
   // The server's node records a refusal only if the attempt got past the policies.
   const isOwnRefusal = (fact: Traffic): boolean => !fact.isEgress && !fact.isAllowed && !fact.mayBeDenied
   if (need.facts.some((fact) => isOwnRefusal(fact) && isThen(fact))) return false
-  const failingThen = others.filter(({ facts }) => facts.some((fact) => !fact.isAllowed && isThen(fact)))
+  // A failure that ended before the attempt can be that of a rollout, and a broker does not read the successes that follow it.
+  const failingThen = others.filter(({ facts }) =>
+    facts.some((fact) => !fact.isAllowed && isThen(fact) && fact.lastSeen >= time),
+  )
   const worksLater = (other: Need): boolean => (countSuccesses([other])?.lastSeen ?? 0) > time
   if (serverPodsOf(assessment, need).some((pod) => (parseInstant(pod.readySince ?? '') ?? 0) <= time))
     return failingThen.every(worksLater)
