@@ -103,8 +103,9 @@ function accessOf({ platform }: Company, directory: string): Allows {
 
 function countWaits(directory: string): number {
   return Object.entries(readTree(directory))
-    .filter(([name]) => name.endsWith('portolan-decisions.txt'))
-    .flatMap(([, text]) => text.match(/^wait /gm) ?? []).length
+    .filter(([name]) => name.endsWith('portolan-access.txt'))
+    .flatMap(([, text]) => text.match(/^wait [^|]*/gm) ?? [])
+    .reduce((distinct, line) => distinct.add(line), new Set<string>()).size
 }
 
 /**

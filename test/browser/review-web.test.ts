@@ -1,4 +1,5 @@
 /** `policy review --web` in Chromium, for a small untidy company with five intrusions. */
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -11,6 +12,7 @@ import { writeCompany } from '../../bench/company/company-files'
 import { object, regularCalls, stock, till } from '../support/cilium-shop'
 import { readTree } from '../support/read-tree'
 import { runWords } from '../support/run-words'
+import { expandLines } from '../support/stored-lines'
 import { answer, answerAll, item, rows, runCommands, summary } from './review-steps'
 import { company, intruders, thiefNamespace as own, theft } from './small-company'
 import { allViolations, button, link, test, textOf, withBrowser } from './steps'
@@ -207,7 +209,7 @@ test('a team finds its waiting connection, copies its sheet, and writes its answ
   await textOf(ofTeam.getByRole('region', { name: 'Replay' })).toMatch(new RegExp(`${theft.server}.*Fails`, 's'))
   await button(ofTeam, 'Write files').click()
   await textOf(summary(ofTeam)).toMatch(/^READY.*Wrote/s)
-  expect(readTree(directory)[`${own}/portolan-decisions.txt`]).toMatch(/^deny .*worker → .*postgres:5432/m)
+  expect(readTree(directory)[`${own}/portolan-access.txt`]).toMatch(/^deny .*worker -> .*postgres:5432/m)
 })
 
 test('answers belong to the directory, and pass between the browser and the terminal', async () => {
@@ -260,7 +262,7 @@ test('saved answers are listed with their date, and each one that the files cont
   await button(page, 'Keep the files as they are').click()
   await button(page, 'Write files').click()
   await textOf(summary(page)).toMatch(/^READY.*Wrote/s)
-  const lines = readTree(directory)['portolan-decisions.txt'].match(/^(deny|wait) \w+/gm)
+  const lines = expandLines(readTree(directory)['portolan-access.txt']).match(/^(deny|wait) \w+/gm)
   expect(lines.sort()).toEqual(['deny febf6d34', 'wait 548c4bc7'])
   await textOf(summary((await open(review)).page)).toMatch(/^READY.*No file changes/s)
 })
@@ -289,7 +291,7 @@ test('the answers that 0.9.0 kept in the browser are resumed, unless they allow 
   await answerAll(page)
   await button(page, 'Write files').click()
   await textOf(summary(page)).toMatch(/^READY.*Wrote/s)
-  expect(readTree(directory)['portolan-decisions.txt']).toMatch(/^deny febf6d34/m)
+  expect(expandLines(readTree(directory)['portolan-access.txt'])).toMatch(/^deny febf6d34/m)
   await textOf(summary((await open(review)).page)).toMatch(/^READY.*No file changes/s)
 })
 

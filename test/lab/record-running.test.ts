@@ -1,4 +1,5 @@
 /** A short record of a cluster whose clients have connected beforehand, with real servers and real packets. */
+
 import { existsSync, readdirSync, utimesSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -6,6 +7,7 @@ import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest'
 import { launchChromium, visit } from '../browser/chromium'
 import { answer } from '../browser/review-steps'
 import { link } from '../browser/steps'
+import { expandLines } from '../support/stored-lines'
 import { brokerReader } from './capture/recorder'
 import { installChart } from './chart'
 import type { Json } from './control-plane'
@@ -130,7 +132,11 @@ describeLab('portolan record in a cluster that is already running', () => {
     first = result
     expect([result.status, result.stdout], result.output).toEqual([0, expect.stringMatching(/^READY/)])
     const access = await mustRun('cat policies/portolan-access.txt')
-    expect(access.match(/(?<=^allow \w+ )[^|]*(?= \|)/gm)?.sort()).toEqual([
+    expect(
+      expandLines(access)
+        .match(/(?<=^allow \w+ )[^|]*(?= \|)/gm)
+        ?.sort(),
+    ).toEqual([
       'bank/* -> kube-system/k8s-app=kube-dns on 53,53/UDP',
       'bank/app=audit -> bank/app=database on 5432',
       'bank/app=billing -> bank/app=cache on 6379',

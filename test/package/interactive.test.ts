@@ -44,7 +44,7 @@ test.runIf(process.platform === 'linux')(
     await answer(/last question/, '\r')
     expect((await exited)[0]).toBe(0)
     expect(screen()).toMatch(/Same as .*READY +shop can be closed/s)
-    expect(readFileSync(join(directory, 'portolan-decisions.txt'), 'utf8').match(/^deny /gm)).toHaveLength(2)
+    expect(readFileSync(join(directory, 'portolan-access.txt'), 'utf8').match(/^deny /gm)).toHaveLength(2)
   },
 )
 

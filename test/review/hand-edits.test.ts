@@ -188,3 +188,10 @@ test('another write leaves a typed line uncompiled, and warns of it', async () =
   ])
   expect(shop.read(ofShop)).toContain('allow shop/web -> shop/db:5432')
 })
+
+test('a line of the review for any client is no conflict with a guarantee that the other end keeps', async () => {
+  const shop = await closedSource(sourceSketch, '--deny', 'shop/db -> pay/*')
+  shop.type(ofPay, 'allow everyone -> pay/gateway:8443 | by=id')
+  expect((await shop.compile()).code).toBe(0)
+  expect(await shop.works('shop/db', 'pay/gateway:8443')).toBe(false)
+})

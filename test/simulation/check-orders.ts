@@ -1,6 +1,7 @@
 /** The files depend only on the decisions: every order of the same ones gives identical policies, and an undo needs no flows. */
-import { appendFileSync, readdirSync } from 'node:fs'
+
 import type { Random } from '../random/random'
+import { withoutId } from '../support/stored-lines'
 import { forbidsDefaultDeny, isLookup } from './patterns'
 import { type Choice, type Item, isNamedBy } from './review-output'
 import { type Session, Violation } from './session'
@@ -51,18 +52,9 @@ export async function checkOrders(session: Session, random: Random): Promise<voi
     ['--ask', id, ...others],
     ['--allow', id],
   ])
-  const deleteDenial = (): void => {
-    session.editDecisions((text) => text.replace(new RegExp(`^deny ${id} .*\n`, 'm'), ''))
-    confirmDroppedDecisions(session)
-  }
+  const deleteDenial = (): void =>
+    session.editDecisions((text) => (/^namespace /m.test(text) ? withoutId(text, id) : text))
   if (isSingle) await compare('denial-changes-files', [['--deny', id], deleteDenial, all])
-}
-
-/** A stored denial without its line and without a decisions file beside it looks lost. The review asks for an empty file then. */
-function confirmDroppedDecisions(session: Session): void {
-  const paths = readdirSync(session.path('policies'), { recursive: true, encoding: 'utf8' })
-  for (const path of paths.filter((one) => one.endsWith('portolan-access.txt')))
-    appendFileSync(session.path(`policies/${path.replace('-access.txt', '-decisions.txt')}`), '')
 }
 
 /** As the manual says, a review does not edit the directory of a namespace that has neither a workload nor flows. */

@@ -69,7 +69,7 @@ function liftGuarantees(session: Session): boolean {
     session.editDecisions((text) =>
       text
         .split('\n')
-        .filter((line) => normalize(line) !== normalize(`deny ${pattern}`))
+        .filter((line) => normalize(line.replace(/^never /, 'deny ')) !== normalize(`deny ${pattern}`))
         .join('\n'),
     )
   }

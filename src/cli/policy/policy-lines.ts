@@ -13,30 +13,33 @@ const endsHelp = `CLIENT and SERVER are one of:
   shop/tier=cache  shop/*  '*'    the pods with a label, of a namespace, or all
   10.20.0.0/22  api.example.org   addresses, or a DNS name
   internet  nodes  api-server
-PORT is that of the pods, not of their Service: 443, 80,443, 8000-8099, 53/UDP or '*'.`
+PORT is that of the pods, and not that of their Service:
+  443  80,443  8000-8099  53/UDP  '*'`
 
 const allowHelp = `
 ${endsHelp}
 
-Example:
-  portolan policy allow shop/api shop/db:5432 policies --reason orders
+It also answers a connection that waits, and lifts a denial of that connection.
+To undo it, delete the line and run policy compile, or run policy block.
+With status 1, the line is stored, but a policy still denies the connection.
 
-It also answers a connection that waits, and lifts a denial of the same connection.
-To undo it, run policy block, or delete the line and run policy compile.
-Exit status: 0 allowed, 1 stored but still denied, 2 nothing was written.`
+Examples:
+  portolan policy allow shop/api shop/db:5432 policies --reason orders
+  portolan policy allow shop/api internet:443 policies`
 
 const blockHelp = `
 ${endsHelp}
 
-Example:
-  portolan policy block shop/web shop/db policies
-
 Without a port, it blocks every port. It also answers a connection that waits.
 To undo it, run policy allow.
-Exit status: 0 blocked, 1 stored but still open, 2 nothing was written.`
+With status 1, the denial is stored, but the connection still works.
+
+Examples:
+  portolan policy block shop/web shop/db policies
+  portolan policy block shop/web 203.0.113.66:443 policies`
 
 const compileHelp = `
-Edit portolan-access.txt, and then run this command. It needs no flows and no cluster.
+Edit portolan-access.txt, and then run this command. It needs no flows.
   allow shop/web -> shop/api:8080 | reason="checkout"
   deny shop/web -> shop/db:5432
   workload shop/api Deployment app=api
@@ -44,7 +47,12 @@ Edit portolan-access.txt, and then run this command. It needs no flows and no cl
 A typed line gets its rules, and a deleted line loses them.
 To answer a line that starts with wait, change that word to allow or deny.
 A new workload needs its workload line, unless DIR or --from has its manifest.
-Exit status: 0 lines and policies agree, 1 they disagree, 2 a line has a mistake.`
+With status 1, the lines disagree with each other or with a guarantee, or
+--check has found outdated policies.
+
+Examples:
+  portolan policy compile policies
+  portolan policy compile policies --check`
 
 export function addPolicyAllow(policy: Command, context: CommandContext): void {
   addConnectionCommand(

@@ -26,7 +26,9 @@ type PrintFlags = Omit<ContextFlags, 'namespace'> & {
 }
 
 const steps = `
-kubectl continues after a rejected object, so apply the policies in three steps:
+kubectl continues after a rejected object, so apply the policies in three steps.
+
+Examples:
   portolan policy print DIR | kubectl apply --dry-run=server -f - &&
   portolan policy print DIR --first | kubectl apply -f - &&
   portolan policy print DIR | kubectl apply -f -

@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { accessIn, directions, peerSideOf, subjectSideOf } from '#policies/access/access'
 import { allowedBy } from '#policies/access/access-line'
+import { printAccessEnd } from '#policies/access/access-text'
 import { beyond, within } from '#policies/access/beyond'
 import type { Compilation } from '#policies/compile/compile'
 import { compile } from '#policies/compile/compile'
@@ -55,15 +56,27 @@ export function compareLines(target: ReconcileTarget, line: NamespaceLine, lines
     rule[peerSideOf(rule)].kind !== 'other' && rule[subjectSideOf(rule)].kind === 'pods'
   return {
     compiled,
-    missing: beyondRules(
-      own.filter((rule) => !gone.has(rule)),
-      target.platform,
-    )(absent),
+    missing: withDnsCopies(
+      beyondRules(
+        own.filter((rule) => !gone.has(rule)),
+        target.platform,
+      )(absent),
+      absent,
+    ),
     unclosed: directions.filter((direction) => line[direction] === 'closed' && !hasOwnDefaultDeny(target, direction)),
     stale,
     unlisted: exceeding.filter(isExpressible),
     inexpressible: exceeding.filter((rule) => !isExpressible(rule)),
   }
+}
+
+/** The default deny covers a workload's copy of the DNS rule, which has no permits. A policy that gains egress rules still gets it. */
+function withDnsCopies(missing: readonly CompiledRule[], absent: readonly CompiledRule[]): readonly CompiledRule[] {
+  const clients = new Set(
+    missing.flatMap(({ direction, client }) => (direction === 'egress' ? printAccessEnd(client) : [])),
+  )
+  const copies = absent.filter(({ permits, client }) => permits.length === 0 && clients.has(printAccessEnd(client)))
+  return [...new Set([...missing, ...copies])]
 }
 
 export function hasRuleDifferences({ missing, unclosed, stale }: LineComparison): boolean {

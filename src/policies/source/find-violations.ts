@@ -31,7 +31,9 @@ export function findViolations(
   return calls.flatMap((permit) => {
     const found = guarantees.flatMap(({ guarantee, exceptions }) => {
       const relation = relateToGuarantee(context, permit, guarantee.pattern, exceptions)
-      return relation === 'apart' ? [] : { permit, guarantee, isCertain: relation !== 'may-overlap' }
+      // A review writes a wider line, such as one for any client, if the other end keeps the guarantee.
+      const isCertain = relation === 'inside' || (relation === 'overlaps' && permit.facts.by === 'pattern')
+      return relation === 'apart' ? [] : { permit, guarantee, isCertain }
     })
     return found.find(({ isCertain }) => isCertain) ?? found.slice(0, 1)
   })

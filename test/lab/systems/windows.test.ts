@@ -158,11 +158,9 @@ describeLabWith(['wine', 'micromamba'], 'Windows', () => {
 
   test('a decisions file in another letter case does not apply', async () => {
     const { 'portolan-decisions.txt': decisions = '', ...policies } = await closedShop()
-    const files = { ...policies, 'Portolan-Decisions.txt': decisions }
-    expect(await expectSameAsLinux(wine.run, files, [...review, ...shopInput])).toMatchObject({
-      code: 2,
-      err: expect.stringContaining('portolan-decisions.txt is missing'),
-    })
+    const files = { ...policies, 'Portolan-Decisions.txt': `${decisions}never shop/api -> shop/db\n` }
+    const { out, err } = await expectSameAsLinux(wine.run, files, [...review, ...shopInput])
+    expect([out.includes('is violated'), err + out]).toEqual([false, expect.stringContaining('Portolan-Decisions.txt')])
   })
 
   test.each([
