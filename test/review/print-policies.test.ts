@@ -143,6 +143,23 @@ describe('the steps of an apply', () => {
     expect([apply.watch.length, apply.enforce.length, [...new Set(namespaces)]]).toEqual([3, 3, teams])
   })
 
+  test('use a short trial if a handwritten rule for every pod replaces that of a workload', async () => {
+    const { close, copyPolicies, read, write, review } = statedCluster(company)
+    await close()
+    copyPolicies('applied')
+    const file = 'policies/a/a.db-deployment.networkpolicy.yaml'
+    write(file, read(file).replace(/^ {2}ingress:\n(?: {4}.*\n)+/m, ''))
+    const rule = 'ingress: [{from: [{podSelector: {matchLabels: {app: web}}}], ports: [{port: 8080}]}]'
+    write('policies/a/all.yaml', policy('all', `podSelector: {}\n${rule}`, 'a'))
+    const { apply } = await review('-n', 'a', '--from', './applied')
+    expect(apply.enforce).toEqual([
+      expect.stringContaining('-n a | kubectl apply --dry-run=server'),
+      'portolan policy trial -n a --for 1d | kubectl apply -f -',
+      expect.stringMatching(/-n a \| kubectl apply -f -$/),
+      "kubectl delete networkpolicy -n a -l 'portolan.dev/trial in (a)'",
+    ])
+  })
+
   test('do not print the policies of an export that lies in the directory', async () => {
     const { close, write, review } = statedCluster(company)
     await close()
