@@ -13,7 +13,12 @@ const texts = Type.Array(Type.String())
 const Decision = Type.Object(
   {
     verb,
-    id: Type.String({ minLength: 1, maxLength: 2000, description: 'The id of an item, usual, or a pattern' }),
+    id: Type.String({
+      minLength: 1,
+      maxLength: 2000,
+      description:
+        'The id of an item, usual, or a pattern. With line: before the pattern, allow and deny act as policy allow and policy block.',
+    }),
     reason: Type.Optional(Type.String({ minLength: 1, maxLength: 500 })),
     except: Type.Optional(
       Type.Array(Type.String({ minLength: 1, maxLength: 2000 }), {
@@ -263,6 +268,7 @@ const Screen = Type.Object({
   workloadChoices: Type.Array(Type.Object({ key: Type.String(), name: Type.String(), ports: texts }), {
     description: 'The workloads with their short names, and the ports on which they are known to listen',
   }),
+  assumesDefaultDeny: Type.Boolean({ description: 'Whether the review assumes a default deny that the files lack' }),
   hasAccessLines: Type.Boolean({ description: 'Whether the access files allow any connection beside cluster DNS' }),
   changedFiles: Type.Integer(),
   writeProblem: Type.Optional(Type.String({ description: 'Why the files of a checkout cannot be written' })),

@@ -42,7 +42,12 @@ async function expectArchiveOfCommands(page: Page): Promise<string> {
   for (const file of ['demo/policies.yaml', 'demo-teams/ingress-policies.yaml', 'demo-teams/portolan-decisions.txt'])
     cpSync(join('samples', file), join(byCommand, basename(file)))
   const commands = await page.locator('details .command-line code').allTextContents()
-  await runCommands(commands.map((line) => line.replace(' policies ', ` ${byCommand} `).replace('URL', demo.url)))
+  // `policy allow` reads a workload that no line has from the kubeconfig's cluster, and the demo has only files.
+  const withObjects = (line: string) =>
+    line.includes('--broker') ? line : `${line} --from samples/demo --from samples/demo-teams`
+  await runCommands(
+    commands.map((line) => withObjects(line).replace(' policies ', ` ${byCommand} `).replace('URL', demo.url)),
+  )
   // The demo goes on recording, and the comments count the connections.
   const withoutCounts = (tree: object) => JSON.stringify(tree).replaceAll(/\d+ connections?/g, '')
   expect(withoutCounts(readTree(unpacked))).toBe(withoutCounts(readTree(byCommand)))
@@ -126,7 +131,7 @@ test('in the closed demo, ten clicks remove one caller of the database, allow an
   await page.keyboard.type('invoices')
   await page.getByRole('option', { name: 'billing/invoices' }).click()
   await button(page, 'Allow').click()
-  await ingress.toMatch(/billing\/invoices New\s+TCP 5432\s+Allowed on.*shop\/web Removed/s)
+  await ingress.toMatch(/billing\/invoices New\s+TCP 5432\s+Allowed by a line.*shop\/web Removed/s)
   await link(page, 'Review and download files').click()
   await textOf(summary(page)).toMatch(/^READY/)
   await expectArchiveOfCommands(page)

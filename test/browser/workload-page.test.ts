@@ -120,7 +120,7 @@ test('the keyboard alone blocks one caller and allows another, and the files are
   await page.keyboard.press('Enter')
   await textOf(dialog(page)).toMatch(/No recorded traffic has used.*edge\/proxy -> shop\/db:5432/s)
   await pressByKeyboard(page, button(dialog(page), 'Allow'))
-  await textOf(row(table(page, 'Ingress'), 'edge/proxy')).toMatch(/New\s+TCP 5432\s+Allowed on/)
+  await textOf(row(table(page, 'Ingress'), 'edge/proxy')).toMatch(/New\s+TCP 5432\s+Allowed by a line/)
   await textOf(changes(page)).toMatch(/\bREADY.*edge\/proxy → shop\/db:5432.*shop\/api → shop\/db:5432/s)
   await pressByKeyboard(page, link(page, 'Review and write files'))
   await textOf(summary(page).locator('section h2')).toMatch(/^Changed access\nOther changed files/)
@@ -128,6 +128,10 @@ test('the keyboard alone blocks one caller and allows another, and the files are
   await textOf(lines.locator('.bad')).toContain('api')
   await textOf(lines.locator('.good')).toContain('proxy')
   const commands = await page.locator('details .command-line code').allTextContents()
+  expect(commands).toEqual([
+    expect.stringMatching(/^portolan policy block shop\/api shop\/db:5432 .* --reason 'it has a new database'$/),
+    expect.stringMatching(/^portolan policy allow edge\/proxy shop\/db:5432 /),
+  ])
   expect(readTree(directory)).toEqual(readTree(closed))
   await pressByKeyboard(page, button(page, 'Write files'))
   await textOf(summary(page)).toContain('Wrote')
@@ -136,6 +140,24 @@ test('the keyboard alone blocks one caller and allows another, and the files are
   expect(readTree(directory)).toEqual(readTree(byCommand))
   expect(await canConnect(directory, 'shop/api -> shop/db:5432')).toBe(false)
   expect(await canConnect(directory, 'edge/proxy -> shop/db:5432')).toBe(true)
+})
+
+test('a blocked row can be allowed again, and a row without traffic can be blocked', async () => {
+  const directory = copyOfClosed()
+  await review(directory, '--allow', 'edge/proxy -> shop/db:9187')
+  const page = await openPage(directory, '/access?workload=shop/db')
+  await button(page, 'Allow shop/web → shop/db:5432').click()
+  await button(dialog(page), 'Allow').click()
+  await textOf(row(table(page, 'Ingress'), 'shop/web')).toMatch(/New\s+TCP 5432\s+Allowed by a line/)
+  await button(page, 'Block edge/proxy → shop/db:9187').click()
+  await button(dialog(page), 'Block').click()
+  await textOf(row(table(page, 'Ingress'), 'edge/proxy')).toMatch(/Blocked\s+TCP 9187\s+Blocked on/)
+  await link(page, 'Review and write files').click()
+  await textOf(summary(page)).toMatch(/^READY/)
+  await button(page, 'Write files').click()
+  await textOf(summary(page)).toContain('Wrote')
+  expect(await canConnect(directory, 'shop/web -> shop/db:5432')).toBe(true)
+  expect(await canConnect(directory, 'edge/proxy -> shop/db:9187')).toBe(false)
 })
 
 test('a removed row changes before the server has checked it, and undo restores it', async () => {

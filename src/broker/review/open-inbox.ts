@@ -22,9 +22,9 @@ import {
   type Session,
 } from '#query/inbox/prove-session'
 import { writePullRequest } from '#query/inbox/write-pull-request'
-import { printDecisionFlags } from '#query/review/given-decisions'
+import { printDecisionCommands, printLinesPlace } from '#query/review/given-decisions'
 import { planApply } from '#sources/apply/plan-apply'
-import type { ApplyFlags } from '#sources/apply/trial-commands'
+import { type ApplyFlags, clusterOptions } from '#sources/apply/trial-commands'
 import { type ChangedFile, listChangedFiles } from '#sources/policies/changed-files'
 import type { PolicyStore } from '#sources/policies/open-policies'
 
@@ -37,7 +37,7 @@ export type InboxSources = {
   readonly files: { readonly store: Pick<PolicyStore, 'filesOf'>; readonly directory: string } | undefined
   /** The files before this run first wrote them, if they can differ from `files`. */
   readonly base?: Pick<PolicyStore, 'filesOf'>
-  readonly flags: ApplyFlags
+  readonly flags: ApplyFlags & { readonly from?: readonly string[] | undefined }
   /** Repeats the review, without its scope and its decisions. */
   readonly command: string
   /** The problems of the input. */
@@ -102,10 +102,11 @@ export function openInbox(sources: InboxSources): Inbox {
       const proven = requireProof(session)
       const { changes } = describe(proven)
       const command = sources.command + printScope(proven.scope)
+      const place = printLinesPlace(files?.directory ?? 'DIR', sources.flags.from, clusterOptions(sources.flags))
       return {
         changes,
         pullRequest: session.omitsPullRequest ? '' : textOf(proven),
-        commands: session.rounds.map((decisions) => command + printDecisionFlags(decisions)),
+        commands: session.rounds.flatMap((decisions) => printDecisionCommands(decisions, { review: command, place })),
       }
     },
     access: (session, question) => describeAccess(requireProof(session).review.outcome.assessment, question),

@@ -75,7 +75,7 @@ function openFiles(
   const reviewer = query.finish(captureGaps)
   const decide: Decide = (choices, earlier) => {
     if (files !== undefined) return [reviewer(choices, earlier?.[0].workspace)]
-    if (choiceVerbs.some((verb) => choices[verb]?.length))
+    if (choices.lines?.length || choiceVerbs.some((verb) => choices[verb]?.length))
       throw badRequest('a decision needs the policy files, so load their directory first')
     return [reviewer({})]
   }

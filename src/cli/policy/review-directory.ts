@@ -9,8 +9,15 @@ import { appliedInput, convertedPathsOf } from '#policies/store/workspace'
 import { wordConversion } from '#policies/words/lay-out-lines'
 import { writeTerminal } from '#policies/words/write-terminal'
 import type { Decide, Reviews } from '#query/inbox/prove-session'
-import { choicesOf, type GivenDecision, printDecisionFlags } from '#query/review/given-decisions'
+import {
+  choicesOf,
+  type GivenDecision,
+  printDecisionCommands,
+  printLinesPlace,
+  type RepeatingCommands,
+} from '#query/review/given-decisions'
 import { inputFindings } from '#query/review/review-files'
+import { clusterOptions } from '#sources/apply/trial-commands'
 import { checkClosedNamespaces } from '#sources/policies/absent-namespaces'
 import { guardsOnlyDecisions } from '#sources/policies/code-owners'
 import { openOtherCluster } from '#sources/policies/open-other-cluster'
@@ -45,7 +52,11 @@ export async function reviewDirectory(
   const interaction = answers && (await reviewInteractively(io, decide, { given, failsOnUnused, answers }))
   const review = interaction?.review ?? decide(given)[0]
   // The write can fail, and these commands then repeat the answers.
-  if (interaction !== undefined) printEquivalent(io, interaction, setting.command)
+  if (interaction !== undefined)
+    printEquivalent(io, interaction, {
+      review: setting.command,
+      place: printLinesPlace(files?.directory ?? 'DIR', flags.from, clusterOptions(flags)),
+    })
   await store?.write(review)
   if (interaction !== undefined) answers?.change([], interaction.settled)
   if (review.isCluster && given.length > 0 && review.paths.size === 0)
@@ -120,14 +131,16 @@ function outcomeOf({ reports }: ClusterReview): unknown {
 /** Nobody repeats a longer command by hand. The answers stay saved until their files are written. */
 const maxRepeatedDecisions = 10
 
-function printEquivalent(io: Io, { rounds }: Interaction, command: string): void {
+function printEquivalent(io: Io, { rounds }: Interaction, repeating: RepeatingCommands): void {
   // A review with open items exits with status 1, so these commands cannot be chained.
   const isShort = rounds.flat().length <= maxRepeatedDecisions
-  const blocks = (isShort ? rounds : []).map((decisions, at) => ({
-    kind: 'commands' as const,
-    label: at === 0 ? 'Same as' : 'and then',
-    commands: [command + printDecisionFlags(decisions)],
-  }))
+  const blocks = (isShort ? rounds : [])
+    .flatMap((round) => printDecisionCommands(round, repeating))
+    .map((command, at) => ({
+      kind: 'commands' as const,
+      label: at === 0 ? 'Same as' : 'and then',
+      commands: [command],
+    }))
   io.out(blocks.length === 0 ? '\n' : `\n${writeTerminal(blocks, terminalStyle(io))}\n`)
 }
 

@@ -12,6 +12,7 @@ import { hasId, type ListedItem, verbsOf } from '#policies/items/item'
 import { setsOfItem } from '#policies/items/sets-of-item'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { needTitle } from '#policies/needs/need'
+import type { Pattern } from '#policies/patterns/pattern'
 import type { Decisions, StoredDecision } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { asTested, callsMetadataServer, testedId } from './allow-tested'
@@ -24,6 +25,10 @@ export type Choices = Readonly<Partial<Record<AnswerVerb, readonly string[] | un
   readonly reason?: string | undefined
   /** The exceptions that write no rule, by the pattern of `deny` to which they belong. */
   readonly except?: Readonly<Record<string, readonly string[]>> | undefined
+  /** The connections to allow or block as `policy allow` and `policy block` do, before the other choices. */
+  readonly lines?:
+    | readonly { readonly verb: 'allow' | 'deny'; readonly pattern: Pattern; readonly reason?: string | undefined }[]
+    | undefined
   /** Those patterns of `deny` that also get cluster-wide deny policies. */
   readonly enforce?: readonly string[] | undefined
   /** The ids that the user gave to decide for good. Patterns add further ids to `allow`, which must end no wait. */

@@ -46,6 +46,7 @@ import { replacingChartPolicies } from './replace-chart-policies'
 import { type NamespaceReport, type ReportSetting, reportNamespace } from './report-namespace'
 import { rejectUnknownTeam } from './team-sheet'
 import { withLineChoices } from './with-line-choices'
+import { withSetLines } from './with-set-lines'
 
 export type ClusterRequest = ReviewOptions & {
   /** Reviews only this namespace, and starts it. */
@@ -168,8 +169,16 @@ function reviewOne(evidence: Evidence, setting: ClusterSetting, namespace: strin
   }
 }
 
-/** Runs `decide` after the choices that name only stored lines, and brings the copies of the decisions up to date. */
 function decideFiles(
+  given: ClusterAssessment,
+  setting: ClusterSetting,
+  decide: (files: ClusterAssessment, setting: ClusterSetting) => Outcome,
+): Outcome {
+  return withSetLines(given, setting, (files) => decideChoices(files, setting, decide))
+}
+
+/** Runs `decide` after the choices that name only stored lines, and brings the copies of the decisions up to date. */
+function decideChoices(
   given: ClusterAssessment,
   setting: ClusterSetting,
   decide: (files: ClusterAssessment, setting: ClusterSetting) => Outcome,
@@ -195,6 +204,7 @@ function neighborsOf(view: Assessed, setting: ClusterSetting): readonly [string,
   const anyOther = written.has(namespace) ? [] : [...written].slice(0, 1)
   const globs = [
     ...namespacesInChoices(setting),
+    ...(setting.lines ?? []).flatMap(({ pattern }) => podEndsOf(pattern).map((end) => end.namespace)),
     ...patternsInScope(view, namespace).flatMap(({ verb, pattern }) =>
       verb === 'allow' ? podEndsOf(pattern).map((end) => end.namespace) : [],
     ),

@@ -50,6 +50,8 @@ export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'lacksWorkloads'
   readonly workloadChoices: readonly WorkloadChoice[]
   /** Whether the access files allow any connection beside cluster DNS. */
   readonly hasAccessLines: boolean
+  /** Whether the review assumes a default deny that the files do not have yet. */
+  readonly assumesDefaultDeny: boolean
   readonly changedFiles: number
 }
 
@@ -116,6 +118,7 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
       .sort(compareText),
     workloadChoices: listWorkloadChoices(assessment),
     hasAccessLines: assessment.decisions.access.lines.some(({ verb, by }) => verb !== 'deny' && by !== 'platform'),
+    assumesDefaultDeny: proven.review.outcome.assumed.size > 0,
     changedFiles,
   }
 }

@@ -5,11 +5,13 @@ import { invariant } from '#base/invariant'
 import { shellCommand } from '#base/shell-command'
 import { QueryError } from '#diagnosis/context/query-error'
 import type { AnswerVerb } from '#policies/items/choices'
-import { looksLikePattern } from '#policies/patterns/parse-pattern'
+import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
 import { podsOfWord } from '#policies/plans/choose-groups'
+import type { Choices } from '#policies/plans/choose-items'
 import { fileOfWord } from '#policies/plans/reprint-policies'
+import { patternOfLineWord } from './line-word'
 
-/** `id` is that of an item, `usual`, `all`, a pattern or the word of a group. */
+/** `id` is that of an item, `usual`, `all`, a pattern, or the word of a group or of a line. */
 export type GivenDecision = {
   readonly verb: AnswerVerb
   readonly id: string
@@ -24,9 +26,11 @@ type GivenChoices = Readonly<Record<AnswerVerb, readonly string[] | undefined>> 
   readonly except: Readonly<Record<string, readonly string[]>>
   readonly enforce: readonly string[] | undefined
   readonly reasons: ReadonlyMap<string, string>
+  readonly lines: Choices['lines']
 }
 
-export function choicesOf(decisions: readonly GivenDecision[]): GivenChoices {
+export function choicesOf(given: readonly GivenDecision[]): GivenChoices {
+  const { lines, decisions } = splitLines(given)
   const idsOf = (verb: AnswerVerb): readonly string[] | undefined => {
     const ids = decisions.flatMap((decision) => (decision.verb === verb ? decision.id : []))
     return ids.length === 0 ? undefined : ids
@@ -47,7 +51,44 @@ export function choicesOf(decisions: readonly GivenDecision[]): GivenChoices {
     except,
     enforce,
     reasons,
+    lines: lines.map(({ verb, id, reason }) => ({ verb, pattern: parsePattern(id, 'the connection'), reason })),
   }
+}
+
+type LineDecision = Pick<GivenDecision, 'id' | 'reason'> & { readonly verb: 'allow' | 'deny' }
+
+/** Separates the decisions of `policy allow` and `policy block`, whose ids become their patterns. */
+function splitLines(given: readonly GivenDecision[]): {
+  readonly lines: readonly LineDecision[]
+  readonly decisions: readonly GivenDecision[]
+} {
+  const lineOf = ({ verb, id, reason }: GivenDecision): readonly LineDecision[] => {
+    const pattern = patternOfLineWord(id)
+    return pattern !== undefined && (verb === 'allow' || verb === 'deny') ? [{ verb, id: pattern, reason }] : []
+  }
+  return { lines: given.flatMap(lineOf), decisions: given.filter((decision) => lineOf(decision).length === 0) }
+}
+
+/** `review` repeats the review, and `place` has the directory and the objects for `policy allow` and `policy block`. */
+export type RepeatingCommands = { readonly review: string; readonly place: string }
+
+/** Prints the commands that repeat one round of decisions, in the order in which they run. */
+export function printDecisionCommands(
+  given: readonly GivenDecision[],
+  { review, place }: RepeatingCommands,
+): readonly string[] {
+  const { lines, decisions } = splitLines(given)
+  const commandOf = ({ verb, id, reason }: LineDecision): string => {
+    const [client = '', server = ''] = id.split(' -> ')
+    const why = reason === undefined ? '' : shellCommand` --reason ${reason}`
+    return `${shellCommand`portolan policy ${verb === 'allow' ? 'allow' : 'block'} ${client} ${server}`}${place}${why}`
+  }
+  return [...lines.map(commandOf), ...(decisions.length === 0 ? [] : [review + printDecisionFlags(decisions)])]
+}
+
+/** Prints the arguments that give `policy allow` and `policy block` the directory and the objects of a review. */
+export function printLinesPlace(directory: string, from: readonly string[] = [], clusterFlags = ''): string {
+  return shellCommand` ${directory}` + from.map((path) => shellCommand` --from ${path}`).join('') + clusterFlags
 }
 
 /**

@@ -93,11 +93,18 @@ function AccessPage({ screen, isCurrent, workload }: AccessPageProps): ReactNode
   }
   const undo = (step: UndoStep | undefined): void =>
     step && store.update((one) => withAllChecked(step.reduce(withoutDecision, one)))
-  const change = ({ connection, ids, actions }: ShownRow, action: AccessAction): void => {
-    if (connection) setDraft({ ...connection, action, row: { ids, canBlock: actions.includes('block') } })
+  const change = ({ state, connection, ids, actions }: ShownRow, action: AccessAction): void => {
+    const asked = screen.assumesDefaultDeny || state === 'undecided' || state === 'removed' ? ids : undefined
+    if (connection) setDraft({ ...connection, action, asked, row: { canBlock: actions.includes('block') } })
   }
   const allow = (): void =>
-    setDraft({ action: 'allow', client: '', server: name, ports: proposedPorts(screen.workloadChoices, name) })
+    setDraft({
+      action: 'allow',
+      asked: screen.assumesDefaultDeny ? [] : undefined,
+      client: '',
+      server: name,
+      ports: proposedPorts(screen.workloadChoices, name),
+    })
   const select = (side: SideName, { peer, through, workload: other }: AccessEdge): void => {
     if (through === null) setSelected({ side, peer, of: workload })
     else update({ workload: other ?? through })

@@ -18,7 +18,9 @@ import { ConnectionFields, parseFields } from './connection-fields'
 
 export type ChangeDraft = ConnectionChange & {
   /** Set for a row, whose connection the form does not edit. */
-  readonly row?: { readonly ids: readonly string[]; readonly canBlock: boolean }
+  readonly row?: { readonly canBlock: boolean }
+  /** The ids of its connections, if the change is an answer of the review. */
+  readonly asked: readonly string[] | undefined
   /** The question that the change answers. */
   readonly saw?: WordedDecision['saw']
 }
@@ -42,18 +44,20 @@ const actionWords = {
 } as const
 
 export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialogProps): ReactNode {
-  const { row, saw } = draft
+  const { row, asked, saw } = draft
   const [action, setAction] = useState<AccessAction>(draft.action)
   const [fields, setFields] = useState<Connection>(draft)
   const [reason, setReason] = useState('')
   const [mistake, setMistake] = useState<string>()
   const parsed = parseFields(fields)
   const lacksPorts = row === undefined && fields.ports.trim() === ''
-  const change = parsed.kind === 'connection' && !lacksPorts ? { ...parsed.connection, action } : undefined
+  const connection = parsed.kind === 'connection' && !lacksPorts ? parsed.connection : undefined
+  // A denial of every port has none, and an allowed line must say so.
+  const change = connection && { ...connection, action, ports: connection.ports || (action === 'allow' ? '*' : '') }
   const decisionsWith = (why: string): readonly WordedDecision[] =>
     change === undefined
       ? []
-      : decisionsOfChange(change, row?.ids ?? []).map((decision) => ({
+      : decisionsOfChange(change, asked).map((decision) => ({
           ...decision,
           reason: why || undefined,
           saw,

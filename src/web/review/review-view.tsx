@@ -90,7 +90,9 @@ function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurr
     const next = listed[position < 0 && offset < 0 ? listed.length - 1 : position + offset]
     if (next !== undefined || offset > 0) show(next?.id ?? summaryId)
   }
-  const allow = screen.hasFiles ? (): void => setDraft({ action: 'allow', ...noConnection }) : undefined
+  const allow = screen.hasFiles
+    ? (): void => setDraft({ action: 'allow', asked: screen.assumesDefaultDeny ? [] : undefined, ...noConnection })
+    : undefined
   useKeys({ u: () => undo(steps.at(-1)), p: allow, j: () => step(1), k: () => step(-1) })
 
   const decided = steps.length
@@ -157,7 +159,7 @@ function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurr
                 screen={screen}
                 moveOn={moveOn}
                 editPattern={(pattern) =>
-                  setDraft({ action: 'allow', ...fieldsOfPattern(pattern), saw: current.subjects[0] })
+                  setDraft({ action: 'allow', asked: [], ...fieldsOfPattern(pattern), saw: current.subjects[0] })
                 }
               />
               <small className="key-help">

@@ -16,8 +16,6 @@ export function ViolationButtons({ screen, violation }: ViolationButtonsProps): 
   const [, store] = useSession()
   const [dialog, setDialog] = useState<'remove' | 'except'>()
   const title = titleOfConnection(connection)
-  // A connection that is only removed would return as a question, which the guarantee has already answered.
-  const action = ids.length > 0 ? 'block' : 'remove'
   const form = {
     workloads: screen.workloadChoices,
     decide: (decisions: readonly WordedDecision[]) => store.update((one) => withOwnRound(one, decisions)),
@@ -46,8 +44,17 @@ export function ViolationButtons({ screen, violation }: ViolationButtonsProps): 
             : `The guarantee has only this connection. To lift it, delete ${joinWithLimit(places, 2)}, or undo it.`}
         </span>
       </button>
+      {/* A connection that is only removed would return as a question, which the guarantee has already answered. */}
       {dialog === 'remove' && (
-        <ChangeDialog draft={{ ...connection, action, row: { ids, canBlock: false } }} {...form} />
+        <ChangeDialog
+          draft={{
+            ...connection,
+            action: 'block',
+            asked: screen.assumesDefaultDeny ? ids : undefined,
+            row: { canBlock: false },
+          }}
+          {...form}
+        />
       )}
       {dialog === 'except' && <GuaranteeDialog start={connection} guarantee={guarantee} {...form} />}
     </div>

@@ -1,6 +1,7 @@
 /** The three ways in which the page of a workload changes a connection, and the decisions that make each. */
 
 import type { GivenDecision } from '#query/review/given-decisions'
+import { wordOfLine } from '#query/review/line-word'
 
 export const accessActions = ['allow', 'block', 'remove'] as const
 
@@ -19,15 +20,18 @@ export function titleOfConnection({ client, server, ports }: Connection): string
   return `${client} → ${server}${ports && `:${ports}`}`
 }
 
-/** Returns the decisions that make a change. `ids` are those of the recorded or declared connections that it is about. */
-export function decisionsOfChange(change: ConnectionChange, ids: readonly string[]): readonly GivenDecision[] {
+/**
+ * Returns the decisions that make a change. Allow and Block are `policy allow` and `policy block`, and Remove is `--remove`.
+ * Those commands need the policies in the files. `asked` is set if the review still has to write them, or asks about this
+ * connection. It has the ids of those connections, and the change is then an answer of the review.
+ */
+export function decisionsOfChange(
+  change: ConnectionChange,
+  asked: readonly string[] | undefined,
+): readonly GivenDecision[] {
   const pattern = patternOfConnection(change)
-  switch (change.action) {
-    case 'allow':
-      return (ids.length > 0 ? ids : [pattern]).map((id) => ({ verb: 'allow', id }))
-    case 'block':
-      return ids.map((id) => ({ verb: 'deny', id }))
-    default:
-      return [{ verb: 'remove', id: pattern }]
-  }
+  if (change.action === 'remove') return [{ verb: 'remove', id: pattern }]
+  const verb = change.action === 'allow' ? 'allow' : 'deny'
+  if (asked !== undefined && asked.length > 0) return asked.map((id) => ({ verb, id }))
+  return [{ verb, id: asked !== undefined && verb === 'allow' ? pattern : wordOfLine(pattern) }]
 }

@@ -1,5 +1,6 @@
 /** The rows of a workload's ingress or egress: what is allowed, what waits, what is blocked, and what has no rule yet. */
 
+import { undefinedOnError } from '#base/failure'
 import { groupBy } from '#base/group-by'
 import { compareText, joinWithLimit } from '#base/text'
 import { printDay } from '#flows/instant'
@@ -31,7 +32,7 @@ import {
   titleAt,
 } from '#policies/review/allowed-steps'
 import { counted } from '#policies/words/phrases'
-import type { AccessAction, Connection } from './access-change'
+import { type AccessAction, type Connection, patternOfConnection } from './access-change'
 import { describeRules, type RowRule, type RuleSources } from './describe-rules'
 import { endsAt, hasAnyPort, hasMember, ownersWithEnd, portRangesOf, titleOfEnd, wordLine } from './match-lines'
 
@@ -116,7 +117,7 @@ function allowedRow(setting: RowSetting, step: PathStep, ports: PortRanges, line
   const isChangeable = connection !== null && under === 'files' && !allowing.some(({ by }) => by === 'platform')
   const offers: Record<AccessAction, boolean> = {
     allow: isWaiting,
-    block: ids.length > 0 && !isStillOpen,
+    block: !isStillOpen,
     remove: rules.some(({ isEditable }) => isEditable),
   }
   const names = calledNamesIn(step, needs ?? [])
@@ -206,6 +207,9 @@ function blockedRows(setting: RowSetting, denials: readonly AccessLine[]): reado
     const own = shortNameOf(inventory, owner)
     const [client, server] = side === 'source' ? [peer, own] : [own, peer]
     const patternPorts = patternPortsOf(ports)
+    const connection = { client, server, ports: patternPorts ? printPorts(patternPorts) : '' }
+    // The title of a line with several peers is no pattern.
+    const isPattern = undefinedOnError(() => parsePattern(patternOfConnection(connection), 'a line')) !== undefined
     return {
       state: 'blocked',
       peer,
@@ -215,9 +219,9 @@ function blockedRows(setting: RowSetting, denials: readonly AccessLine[]): reado
       // A line for a range or for many pods can have flows under other names.
       ...wordUse(needs.length > 0 || workload !== undefined ? needs : undefined),
       rules: [],
-      connection: { client, server, ports: patternPorts ? printPorts(patternPorts) : '' },
+      connection: isPattern ? connection : null,
       ids: [],
-      actions: [],
+      actions: isPattern ? ['allow'] : [],
     }
   })
 }

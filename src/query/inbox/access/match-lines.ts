@@ -5,7 +5,7 @@ import { containsIp } from '#base/prefix'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import { matchesSelector } from '#objects/model/selector'
 import { type AccessEnd, type AccessPort, blocksOf, namespaceNameLabel } from '#policies/access/access'
-import { type AccessLine, withGroupEnds } from '#policies/access/access-line'
+import { type AccessLine, accessFile, withGroupEnds } from '#policies/access/access-line'
 import { printAccessEnd } from '#policies/access/access-text'
 import { isSameEnd } from '#policies/access/beyond'
 import { endsOfOwner } from '#policies/decisions/owner-ends'
@@ -110,6 +110,7 @@ function wordDecision({ verb, by, date, owner, answeredBy }: AccessLine): string
     case 'adopted':
       return 'Its rule is older than the access file.'
     default:
-      return `Allowed${day}.`
+      // `policy allow` and a person who types a line store no date.
+      return date === undefined ? `Allowed by a line of ${accessFile}.` : `Allowed${day}.`
   }
 }

@@ -1,0 +1,32 @@
+/** Runs `policy allow` and `policy block` on the files of a review, before its other decisions. The browser decides in this way. */
+
+import { shellCommand } from '#base/shell-command'
+import { printDay } from '#flows/instant'
+import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { presentTimeOf } from '#policies/decisions/waits'
+import type { Choices } from '#policies/plans/choose-items'
+import { type Edited, joinPaths } from '#policies/reconcile/edit-workspace'
+import type { LinesSetting } from '#policies/source/lines-setting'
+import { setLines } from '#policies/source/set-lines'
+import type { Outcome } from './close-namespaces'
+
+/** `review` takes the files with these lines. */
+export function withSetLines(
+  given: ClusterAssessment,
+  { lines = [], assess }: Pick<Choices, 'lines'> & { readonly assess: Assessor },
+  review: (assessment: ClusterAssessment) => Outcome,
+): Outcome {
+  if (lines.length === 0) return review(given)
+  const setting: LinesSetting = {
+    today: printDay(presentTimeOf(given)),
+    objects: { assess },
+    commandOf: (verb, [client, server]) => shellCommand`portolan policy ${verb} ${client} ${server}`,
+  }
+  let edited: Edited = { workspace: given.workspace, paths: new Map() }
+  for (const choice of lines) {
+    const { workspace, paths } = setLines(edited.workspace, choice, setting).edited
+    edited = { workspace, paths: joinPaths(edited.paths, paths) }
+  }
+  const outcome = review(assess(edited.workspace, given.judged))
+  return { ...outcome, edited: { ...outcome.edited, paths: joinPaths(edited.paths, outcome.edited.paths) } }
+}
