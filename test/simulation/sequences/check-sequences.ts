@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Command, commandsOf, itemOfSet, type Start, type State } from './commands'
-import { Directory, type Run } from './directory'
+import { Directory, type Files, type Run } from './directory'
 import { denialsOf, expectationOf, nothingDecided } from './precedence'
 import type { SmallCluster } from './small-clusters'
 
@@ -16,18 +16,24 @@ export type Checked = { readonly sequences: number; readonly faults: readonly Fa
 
 type Reached = { readonly state: State; readonly steps: readonly string[] }
 
-export async function checkSequences(cluster: SmallCluster, length: number): Promise<Checked> {
+type CommandsOf = (start: Start) => readonly Command[]
+
+export async function checkSequences(
+  cluster: SmallCluster,
+  length: number,
+  steps: CommandsOf = commandsOf,
+): Promise<Checked> {
   const root = mkdtempSync(join(tmpdir(), 'portolan-sequences-'))
   try {
-    return await search(new Directory(cluster, root), length)
+    return await search(new Directory(cluster, root), length, steps)
   } finally {
     rmSync(root, { recursive: true })
   }
 }
 
-async function search(directory: Directory, length: number): Promise<Checked> {
+async function search(directory: Directory, length: number, steps: CommandsOf): Promise<Checked> {
   const { start, first } = await closeCluster(directory)
-  const commands = commandsOf(start)
+  const commands = steps(start)
   const known = new Set([keyOf(first)])
   const faults: Fault[] = []
   let sequences = 0
@@ -85,18 +91,27 @@ async function takeStep(
 ): Promise<(Reached & Pick<Checked, 'faults'>) | undefined> {
   const step = command.stepFrom(from.state)
   if (step === undefined) return undefined
-  const { args = [], mayBeRefused, ...changed } = step
+  const { args = [], command: words, mayBeRefused, ...changed } = step
   const steps = [...from.steps, [command.name, ...(args.length === 0 ? [] : [`(${args.join(' ')})`])].join(' ')]
   const given = { ...from.state, ...changed }
-  const run = await directory.review(given.files, given.record, args)
+  const first = words && (await directory.run(given.files, words))
+  // A line inside a guarantee has status 1, and gets no rule.
+  const isRefused =
+    first !== undefined &&
+    (first.status > 1 || (first.status === 1 && mayBeRefused && isSame(first.files, given.files)))
+  const run = isRefused ? first : await directory.review(first?.files ?? given.files, given.record, args)
   const faultsOf = (found: readonly Omit<Fault, 'steps'>[]): readonly Fault[] => found.map((one) => ({ ...one, steps }))
   if (run.review === undefined) {
-    const hasWritten = Object.entries(run.files).some(([path, text]) => given.files[path] !== text)
-    const isRight = run.status === 2 && mayBeRefused && !hasWritten
+    const isRight =
+      (run.status === 2 || (isRefused && run.status === 1)) && mayBeRefused && isSame(run.files, given.files)
     return { ...from, faults: isRight ? [] : faultsOf([{ kind: 'refused', detail: run.error.trim() }]) }
   }
   const state = { ...given, files: run.files, review: run.review }
   return { state, steps, faults: faultsOf(compare(directory, state, run)) }
+}
+
+function isSame(files: Files, given: Files): boolean {
+  return Object.entries(files).every(([path, text]) => given[path] === text)
 }
 
 function compare(directory: Directory, state: State, { status }: Run): readonly Omit<Fault, 'steps'>[] {

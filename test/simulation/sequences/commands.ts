@@ -1,8 +1,9 @@
 /** The steps of the exhaustive check: what the user runs or edits, and which lines that changes for the oracle. */
 
 import { dump } from 'js-yaml'
+import { expandLines } from '../../support/stored-lines'
 import type { Choice, Item, Review } from '../review-output'
-import type { Files, RecordName } from './directory'
+import { type Files, isAccessFile, type RecordName } from './directory'
 import { type Decided, denialsOf, forEachMember, isInside, type Line, overlaps } from './precedence'
 import { members, type SmallCluster, type SmallRecord, type TitledSet } from './small-clusters'
 
@@ -18,6 +19,8 @@ export type State = {
 /** `args` are the flags of the review that follows the edit of the files or of the record. */
 export type Step = Partial<Pick<State, 'files' | 'record' | 'known'>> & {
   readonly args?: readonly string[]
+  /** The words of a command on the lines, which runs before that review. */
+  readonly command?: readonly string[]
   readonly decided: Decided
   /** Set if the manual gives a reason to refuse it. A choice that the review has listed never has one. */
   readonly mayBeRefused?: boolean
@@ -63,7 +66,7 @@ export function commandsOf(start: Start): readonly Command[] {
   return Object.entries(all).map(([name, stepFrom]) => ({ name, stepFrom }))
 }
 
-function recordOf({ record, grown }: SmallCluster, name: RecordName): SmallRecord {
+export function recordOf({ record, grown }: SmallCluster, name: RecordName): SmallRecord {
   return name === 'grown' ? grown : record
 }
 
@@ -128,8 +131,10 @@ function isWaiting({ lines }: Decided, { title }: TitledSet): boolean {
 }
 
 function idOfLine(files: Files, { title }: TitledSet): string | undefined {
-  const rows = Object.values(files).flatMap((text) => text.split('\n'))
-  return rows.find((row) => /^(?:allow|wait) /.test(row) && row.includes(` for="${title}" `))?.split(' ')[1]
+  const rows = Object.entries(files).flatMap(([path, text]) =>
+    isAccessFile(path) ? expandLines(text).split('\n') : [],
+  )
+  return rows.find((row) => /^(?:allow|wait) /.test(row) && row.endsWith(` | ${title}`))?.split(' ')[1]
 }
 
 /** The title of a wait has one of its connections. */
@@ -171,7 +176,7 @@ function withoutAddress(decided: Decided, { record }: State, { set: [probe] }: T
 }
 
 /** Rule 1: a command changes only the line that it names. */
-function withLine(decided: Decided, verb: Verb, { title, set }: TitledSet, by: Line['by'] = 'id'): Decided {
+export function withLine(decided: Decided, verb: Verb, { title, set }: TitledSet, by: Line['by'] = 'id'): Decided {
   const isOwn = (line: Line): boolean => line.name === title && !(verb === 'remove' && line.verb === 'deny')
   // A denial that a person has deleted ends once all of its set is allowed.
   const isEnded = (line: Line): boolean => line.edit === 'deleted' && verb === 'allow' && isInside(line.set, set)
@@ -226,8 +231,8 @@ function writeByHand({ handwritten }: SmallCluster, { files, decided }: State): 
   return { files: { ...files, ...Object.fromEntries(added) }, decided: { ...decided, handwritten: handwritten.set } }
 }
 
-const denyRowsOf = (text = ''): readonly string[] =>
-  text.split(/(?<=\n)/).filter((row) => /^deny [\da-f]{8} /.test(row))
+const rowsWith = (verb: RegExp, text: string): readonly string[] =>
+  text.split(/(?<=\n)/).filter((row) => verb.test(row))
 
 /** The merge keeps the lines of both sides, and the policies of this one. */
 function mergeDenial({ cluster, branch, reviews }: Start, { files, decided }: State): Step | undefined {
@@ -236,8 +241,8 @@ function mergeDenial({ cluster, branch, reviews }: Start, { files, decided }: St
   if (decided.lines.some(({ verb, name }) => verb === 'deny' && sets.some(({ title }) => title === name)))
     return undefined
   const merged = Object.entries(branch)
-    .filter(([path]) => path.endsWith('.txt'))
-    .map(([path, text]) => [path, path in files ? files[path] + denyRowsOf(text).join('') : text])
+    .filter(([path]) => isAccessFile(path))
+    .map(([path, text]) => [path, files[path] + rowsWith(/^(?:deny|workload) /, text).join('')])
   const added = sets.map(({ title, set }): Line => ({ verb: 'deny', name: title, set, by: 'id', edit: 'merged' }))
   return {
     files: { ...files, ...Object.fromEntries(merged) },
@@ -262,7 +267,7 @@ function deleteDenials({ files, decided }: State): Step | undefined {
   if (!decided.lines.some(({ verb, edit }) => verb === 'deny' && edit !== 'deleted')) return undefined
   const edited = Object.entries(files).map(([path, text]) => [
     path,
-    path.endsWith('decisions.txt') ? denyRowsOf(text).reduce((rest, row) => rest.replace(row, ''), text) : text,
+    isAccessFile(path) ? rowsWith(/^deny /, text).reduce((rest, row) => rest.replace(row, ''), text) : text,
   ])
   const lines = decided.lines.map((line): Line => (line.verb === 'deny' ? { ...line, edit: 'deleted' } : line))
   return { files: Object.fromEntries(edited), decided: { ...decided, lines } }

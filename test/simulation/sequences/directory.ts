@@ -20,6 +20,8 @@ export type RecordName = 'first' | 'grown' | 'expired'
 /** A refused command has no review. */
 export type Run = { readonly files: Files; readonly status: number; readonly review?: Review; readonly error: string }
 
+export const isAccessFile = (path: string): boolean => path.endsWith('portolan-access.txt')
+
 /** Every record has this call, which the first decision allows. */
 const steadyCall: RecordedCall = ['web db 5000', 0, lastDay]
 
@@ -50,6 +52,15 @@ export class Directory {
     const { code, out, err } = await captureOutput(quietIo, (io) => runPortolan(words, io))
     this.written = this.read()
     return { files: this.written, status: code, review: out === '' ? undefined : parseReview(out), error: err }
+  }
+
+  /** Runs `policy compile`, `policy allow` or `policy block`. */
+  async run(files: Files, command: readonly string[]): Promise<Run> {
+    this.restore(files)
+    const words = ['policy', ...command, join(this.root, 'policies'), '--from', join(this.root, 'objects.json')]
+    const { code, out, err } = await captureOutput(quietIo, (io) => runPortolan(words, io))
+    this.written = this.read()
+    return { files: this.written, status: code, error: err + out }
   }
 
   /** Returns the connections that the files allow. */

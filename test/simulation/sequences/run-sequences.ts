@@ -1,17 +1,20 @@
-/** `npm run fuzz:sequences -- [LENGTH] [CLUSTER]...` runs the exhaustive check, and prints the shortest faults of each kind. */
+/** `npm run fuzz:sequences -- [LENGTH] [--lines] [CLUSTER]...` runs the exhaustive check, and prints the shortest faults of each kind. */
 
 import { groupBy } from '#base/group-by'
 import { checkSequences, printFault } from './check-sequences'
+import { commandsOf } from './commands'
+import { lineCommandsOf } from './line-commands'
 import { defaultClusters, furtherClusters } from './small-clusters'
 
-const [length = '4', ...names] = process.argv.slice(2)
+const [length = '4', ...names] = process.argv.slice(2).filter((word) => word !== '--lines')
+const steps = process.argv.includes('--lines') ? lineCommandsOf : commandsOf
 const maxExamples = Number(process.env.PORTOLAN_EXAMPLES ?? 3)
 
 const clusters = [...defaultClusters, ...furtherClusters]
 
 for (const cluster of clusters.filter(({ name }) => names.length === 0 || names.includes(name))) {
   const started = process.cpuUsage()
-  const { sequences, faults } = await checkSequences(cluster, Number(length))
+  const { sequences, faults } = await checkSequences(cluster, Number(length), steps)
   const { user, system } = process.cpuUsage(started)
   const seconds = Math.round((user + system) / 1e6)
   console.log(`${cluster.name}: ${sequences} sequences, ${faults.length} faults, ${seconds} s of CPU time`)
