@@ -283,6 +283,23 @@ describeLab('a repository with two clusters', () => {
       expect((await daily('staging')).summary.patterns.guarantees).toEqual([])
     })
 
+    test('allows and blocks at both ends, also in an overlay outside it', async () => {
+      const { run, path } = await closedProduction()
+      const works = async (): Promise<boolean> =>
+        (await run(`policy eval mail/deploy/sender tickets/deploy/api:8080 --from ${directory}`)).code === 0
+      expect((await run(`policy allow mail/sender tickets/api:8080 ${directory}`)).code).toBe(0)
+      expect([await works(), (await run(`policy compile ${directory} --check`)).code]).toEqual([true, 0])
+      expect((await run(`policy block mail/sender tickets/api ${directory}`)).code).toBe(0)
+      expect([await works(), (await run(`policy compile ${directory} --check`)).code]).toEqual([false, 0])
+
+      rmSync(path('repo/apps/tickets/overlays/production/tickets.api-deployment.networkpolicy.yaml'))
+      for (const command of ['compile', 'print'])
+        expect(await run(`policy ${command} ${directory}`)).toMatchObject({
+          code: 2,
+          err: expect.stringContaining('overlays/production cannot be rendered'),
+        })
+    })
+
     test('gives policy eval the guarantees of its bases', async () => {
       const { run, write } = await closedProduction()
       write('repo/apps/front/base/portolan-decisions.txt', 'deny front/kiosk -> 9.9.9.9\n')

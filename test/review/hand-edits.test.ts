@@ -195,3 +195,31 @@ test('a line of the review for any client is no conflict with a guarantee that t
   expect((await shop.compile()).code).toBe(0)
   expect(await shop.works('shop/db', 'pay/gateway:8443')).toBe(false)
 })
+
+test('a typed group widens the lines of its members, and its deletion undoes that', async () => {
+  const shop = await closedSource()
+  await shop.block('shop/web', 'shop/db:5432')
+  const before = shop.read(ofShop)
+  shop.type(ofShop, 'group shop/*')
+  expect((await shop.compile()).code).toBe(0)
+  expect([await shop.works('shop/db', 'shop/api:8080'), await shop.works('shop/web', 'shop/db:5432')]).toEqual([
+    true,
+    false,
+  ])
+  expect(shop.read(ofShop)).not.toContain('_group=')
+  shop.deleteLine(ofShop, 'group ')
+  expect(await shop.compile()).toMatchObject({ code: 0, err: '' })
+  expect([await shop.works('shop/db', 'shop/api:8080'), shop.read(ofShop)]).toEqual([false, before])
+})
+
+test('a direction that is typed as open is refused while its default deny exists', async () => {
+  const shop = await closedSource()
+  shop.edit(ofShop, (text) => text.replace('namespace shop', 'namespace shop | egress=open'))
+  expect(await shop.compile()).toMatchObject({ code: 2, err: expect.stringContaining('still deny that by default') })
+})
+
+test('a merge conflict in a policy names the commands that repair it', async () => {
+  const shop = await closedSource()
+  shop.edit(ofDb, (text) => `<<<<<<< HEAD\n${text}=======\n${text}>>>>>>> theirs\n`)
+  expect((await shop.compile()).err).toMatch(/git checkout --ours -- \S+ && portolan policy compile/)
+})

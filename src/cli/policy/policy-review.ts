@@ -1,16 +1,10 @@
 /** `portolan policy review`: takes namespaces to default deny by editing the policy files in a directory. */
 
-import { existsSync, readFileSync } from 'node:fs'
-import { dirname, join } from '#system/paths'
+import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { badArgument, Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
-import { accessFile } from '#policies/access/access-line'
-import { accessFormat } from '#policies/store/access-file'
-import { decisionsFile } from '#policies/store/decisions'
 import { choicesOf, type GivenDecision } from '#query/review/given-decisions'
-import { isFile } from '#sources/optional-files'
-import { PolicyConflict } from '#sources/policies/find-conflicts'
 import { parseBrokerUrl } from '../broker/broker-address'
 import { discoverBroker, printBrokerOption } from '../broker/discover-broker'
 import type { CommandContext, ExitCode } from '../command'
@@ -18,6 +12,7 @@ import { addFlowSourceOptions } from '../input/flow-source'
 import type { Io } from '../io'
 import { addObjectOptions, addRepositoryOptions, asNamespace, asText, repeatableOption } from '../options'
 import { outputOption } from '../output'
+import { withRepair } from './conflict-repair'
 import { addEngineOptions } from './engine-options'
 import type { PrintSetting } from './print-review'
 import { addDecisionOptions } from './review-decisions'
@@ -141,7 +136,7 @@ export async function runReview(
       : {
           directory,
           store: await openPolicies(directory, reading, namespace).catch((error) =>
-            Promise.reject(withRepair(error, command, directory)),
+            Promise.reject(withRepair(error, directory, command)),
           ),
         }
   const { reviewDirectory } = await import('./review-directory')
@@ -160,29 +155,6 @@ export async function runReview(
   if (decisions.length === 0) return reviewEachCluster(io, context, files.store, { ...printing, commandOf })
   rejectSeveralClusters(files.store, flags.namespace)
   return reviewDirectory(io, context, decisions, printing)
-}
-
-/** Adds the command that repairs a merge conflict in Portolan's policies. Any other error stays as it is. */
-function withRepair(error: unknown, command: string, directory: string): unknown {
-  if (!(error instanceof PolicyConflict)) return error
-  const each = (print: (path: string) => string): string => error.paths.map(print).join('')
-  const printAnew = error.paths.every(hasPresentLines)
-    ? shellCommand`portolan policy compile ${directory}`
-    : command + each((path) => shellCommand` --reprint ${path}`)
-  return new Failure(
-    error.code,
-    [
-      error.message,
-      `Keep the lines of both sides in ${decisionsFile} and ${accessFile}, except those that a side has deleted. This then prints the policies anew, unless a person has edited them:`,
-      `  git checkout --ours --${each((path) => shellCommand` ${path}`)} && ${printAnew}`,
-    ].join('\n'),
-  )
-}
-
-/** True if the access file beside a policy has the format from which `policy compile` prints it. */
-function hasPresentLines(policy: string): boolean {
-  const path = join(dirname(policy), accessFile)
-  return isFile(path) && new RegExp(`^format ${accessFormat}\\b`, 'm').test(readFileSync(path, 'utf8'))
 }
 
 function chartOptions({ charts, download, values = [] }: ReviewFlags): string {

@@ -31,6 +31,7 @@ import type { ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
 import type { Io } from '../io'
 import { isDataFormat, printData } from '../output'
+import { withRepair } from './conflict-repair'
 
 export type LinesFlags = ContextFlags & { readonly reason?: string; readonly output: string }
 
@@ -43,7 +44,9 @@ export async function runLines(
   const choice = 'connection' in action ? choiceOfAction(action, flags.reason) : undefined
   const { charts, download, values } = flags
   const reading = { charts, download, values, snapshots: await snapshotsAmong(flags.from) }
-  const { store, namespaces } = await openEntryDirectory(directory, reading)
+  const { store, namespaces } = await openEntryDirectory(directory, reading).catch((error) =>
+    Promise.reject(withRepair(error, directory)),
+  )
   const workspace = new Map(namespaces.map((name) => [name, store.filesOf(name)]))
   const place = directory === '.' ? '' : shellCommand` ${directory}`
   const commandOf: LinesSetting['commandOf'] = (verb, [client, server]) =>

@@ -38,7 +38,13 @@ export type LineComparison = {
 /** `marks` are the decisions that its comment names. A rule for cluster DNS has none. */
 export type StaleRule = { readonly rule: WrittenRule; readonly marks: readonly MarkedAccess[] }
 
-export function compareLines(target: ReconcileTarget, line: NamespaceLine, lines: NamespaceLines): LineComparison {
+/** `stored` are the lines before a typed or deleted group, or an answer, was applied to them. */
+export function compareLines(
+  target: ReconcileTarget,
+  line: NamespaceLine,
+  lines: NamespaceLines,
+  stored = lines,
+): LineComparison {
   const compiled = compile(lines, target.platform)
   const own = writtenRulesOf(target).filter(({ home }) => home.kind !== 'host')
   const present = new Set(own.map((rule) => keyOfPlaced(rule)))
@@ -48,7 +54,7 @@ export function compareLines(target: ReconcileTarget, line: NamespaceLine, lines
   const others = own.filter(
     (rule) => !compiled.rules.has(keyOfPlaced(rule)) && !compiled.covered.has(keyOfPlaced(rule)),
   )
-  const { stale, unknown } = splitByComment(target, { compiled, lines, absent }, others)
+  const { stale, unknown } = splitByComment(target, { compiled, lines, stored, absent }, others)
   const gone = new Set(stale.map(({ rule }) => rule))
   const accepted = allowedBy(lines.notes.filter(({ by }) => by === 'accepted'))
   const exceeding = beyond(beyondRules([...compiled.rules.values()], target.platform)(unknown), accepted)
@@ -86,13 +92,14 @@ export function hasRuleDifferences({ missing, unclosed, stale }: LineComparison)
 type ComparedLines = {
   readonly compiled: Compilation
   readonly lines: NamespaceLines
+  readonly stored: NamespaceLines
   readonly absent: readonly CompiledRule[]
 }
 
 /** Only its comment tells the rule of a deleted line from one that a person has added. */
 function splitByComment(
   target: ReconcileTarget,
-  { compiled, lines, absent }: ComparedLines,
+  { compiled, lines, stored, absent }: ComparedLines,
   rules: readonly WrittenRule[],
 ): { readonly stale: readonly StaleRule[]; readonly unknown: readonly WrittenRule[] } {
   if (rules.length === 0) return { stale: [], unknown: [] }
@@ -105,9 +112,11 @@ function splitByComment(
   const queries = lines.permits.filter(({ facts }) => facts.by === 'platform')
   const accepted = allowedBy(lines.notes.filter(({ by }) => by === 'accepted'))
   const denied = lines.notes.filter(({ verb }) => verb === 'deny').flatMap(accessIn)
+  const former = compile(stored, target.platform).rules
   const isStale = (rule: WrittenRule): boolean => {
     if (within([rule], accepted).length > 0) return false
     if (compiled.denied.has(keyOfPlaced(rule)) || within([rule], denied).length > 0) return true
+    if (former.has(keyOfPlaced(rule))) return true
     const marks = marksOf.get(rule.source) ?? []
     // A workload's policy repeats the rule for cluster DNS only while it has egress rules of its own.
     if (marks.length === 0) return rule.home.kind !== 'namespace' && within([rule], queries).length > 0

@@ -45,8 +45,11 @@ export function settleLines(
     return facts.verb === 'wait' && facts.date === undefined ? asNewWait(facts, today) : facts
   }
   const permits = withFacts(lines.permits, settle).filter(({ facts }) => isStated(facts) && !isWaitOver(facts))
-  const notes = lines.notes.map(settle).filter((note) => !isWaitOver(note))
-  return { permits: [...permits.flatMap(regroup), ...sharedPermitsOf(workspace, target, file)], notes }
+  const notes = lines.notes
+    .map(settle)
+    .filter((note) => !isWaitOver(note))
+    .map(regroup.denial)
+  return { permits: [...permits.flatMap(regroup.permit), ...sharedPermitsOf(workspace, target, file)], notes }
 }
 
 export const knownDecisions = memoize(decisionsOfWorkspace)
@@ -100,11 +103,13 @@ function sharedPermitsOf(workspace: Workspace, target: ReconcileTarget, file: St
   return beyond(linesInNamespace(lines, target.namespace).permits, handwritten)
 }
 
-/** Returns a function that takes a deleted group from a permit, and gives it a typed one that has its selector. */
-function regroupingOf(
-  workspace: Workspace,
-  { namespace, surroundings }: ReconcileTarget,
-): (permit: Permit) => readonly Permit[] {
+type Regrouping = {
+  readonly permit: (permit: Permit) => readonly Permit[]
+  readonly denial: (note: AccessLine) => AccessLine
+}
+
+/** Returns the functions that take a deleted group from a line, and give it a typed one that has its selector. */
+function regroupingOf(workspace: Workspace, { namespace, surroundings }: ReconcileTarget): Regrouping {
   const { groups, access } = knownDecisions(workspace)
   const stated = groups.map(endOfLabeledPods)
   const named = namedGroupsOf(access.lines)
@@ -114,7 +119,17 @@ function regroupingOf(
     const isRead = home === undefined ? sharedFilesOf(storeOf(workspace)).length > 0 : isConverted(workspace, home)
     return isRead && !stated.some((one) => containsEnd(one, group))
   }
-  return (permit) => {
+  const regroupDenial = (note: AccessLine): AccessLine => {
+    const groupAt = (side: LineSide, ends: readonly AccessEnd[]): AccessEnd | undefined => {
+      const stored = note.memberOf?.[side]
+      if (stored !== undefined && !isDeleted(stored)) return stored
+      return typed.find((group) => ends.some((end) => containsEnd(group, end)))
+    }
+    if (note.verb !== 'deny') return note
+    const memberOf = { client: groupAt('client', note.clients), server: groupAt('server', note.servers) }
+    return accessSides.every((side) => memberOf[side] === note.memberOf?.[side]) ? note : { ...note, memberOf }
+  }
+  const regroupPermit = (permit: Permit): readonly Permit[] => {
     const { facts, direction } = permit
     const isInside = accessSides.every((side) => namespaceOfEnd(permit[side]) === namespace)
     const groupAt = (side: LineSide): AccessEnd | undefined => {
@@ -136,6 +151,7 @@ function regroupingOf(
     if (accessSides.every((side) => memberOf[side] === facts.memberOf?.[side])) return [permit]
     return facts.scope === 'group' ? [] : [{ ...permit, facts: { ...facts, memberOf } }]
   }
+  return { permit: regroupPermit, denial: regroupDenial }
 }
 
 const namedGroupsOf = memoize((lines: readonly AccessLine[]): readonly AccessEnd[] =>

@@ -93,7 +93,7 @@ export function allowLines(
     const own = [...rules.values()]
       .filter((rule) => rule.permits.some(({ facts }) => facts.id === stated.id))
       .map((rule) => ({ ...rule, permits: named }))
-    rejectContradictions(given, { permits: [], notes: lines.notes.map(withStoredPlace(given, namespace)) }, own)
+    rejectContradictions({ permits: [], notes: lines.notes.map(withStoredPlace(given, namespace)) }, own)
     return { ...writeOfChange(given, namespace, lines, { allowed, parts: [] }), allowed }
   })
   const workspace = writeLines(typed, writes)

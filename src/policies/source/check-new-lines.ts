@@ -156,12 +156,7 @@ export function conflictsOfGuarantees(
 }
 
 /** Throws if a new rule of a stated line would admit a connection that a `deny` line has, and does not spare. */
-export function rejectContradictions(
-  workspace: Workspace,
-  { notes }: NamespaceLines,
-  added: readonly CompiledRule[],
-): void {
-  const table = workloadsOfStore(storeOf(workspace))
+export function rejectContradictions({ notes }: NamespaceLines, added: readonly CompiledRule[]): void {
   for (const rule of added) {
     const permit = rule.permits.find(({ facts }) => facts.by === 'pattern' && facts.lookups === undefined)
     if (permit === undefined) continue
@@ -176,7 +171,7 @@ export function rejectContradictions(
     )
     if (denial !== undefined)
       throw badRequest(
-        `${permit.facts.place}: ${wordsOfAccess(table, permit).join(' -> ')} would admit ${denial.title}, which ${denial.place} denies; delete one of the two lines, or allow less`,
+        `${permit.facts.place} would admit ${denial.title}, which ${denial.place} denies; allow less, or delete that denial`,
       )
   }
 }

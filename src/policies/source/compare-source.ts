@@ -20,7 +20,10 @@ import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
 import type { LinesReport } from './lines-report'
 
-export type ComparedNamespace = CompiledNamespace & { readonly comparison: LineComparison }
+export type ComparedNamespace = CompiledNamespace & {
+  readonly storedLines: NamespaceLines
+  readonly comparison: LineComparison
+}
 
 /** Compares the lines of each namespace that has the present format with its policies. */
 export function compareSource(
@@ -34,8 +37,17 @@ export function compareSource(
   })
 }
 
-export function compareNamespace(compiled: CompiledNamespace, lines: NamespaceLines): ComparedNamespace {
-  return { ...compiled, lines, comparison: compareLines(compiled.target, compiled.line, lines) }
+export function compareNamespace(
+  compiled: CompiledNamespace,
+  lines: NamespaceLines,
+  storedLines = compiled.lines,
+): ComparedNamespace {
+  return {
+    ...compiled,
+    lines,
+    storedLines,
+    comparison: compareLines(compiled.target, compiled.line, lines, storedLines),
+  }
 }
 
 export function describeDifferences(

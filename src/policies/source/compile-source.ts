@@ -4,11 +4,13 @@ import { distinctValues } from '#base/distinct-values'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
+import { directions } from '#policies/access/access'
 import { hasRuleDifferences } from '#policies/reconcile/compare-lines'
 import { compiledRuleOf } from '#policies/reconcile/compile-files'
 import type { Edits } from '#policies/reconcile/edit-policy'
 import { editDecisions, editedSince } from '#policies/reconcile/edit-workspace'
 import { canBePrintedAnew } from '#policies/reconcile/find-edits'
+import { hasOwnDefaultDeny } from '#policies/reconcile/namespace-state'
 import type { WrittenRule } from '#policies/reconcile/own-policies'
 import { rulesOfPolicy } from '#policies/reconcile/own-policies'
 import { placeRules } from '#policies/reconcile/place-rules'
@@ -36,7 +38,7 @@ import type { LineConflict, LinesOutcome, LinesReport, LineWarning } from './lin
 import { emptyReport } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import type { NamespaceWrite } from './write-lines'
-import { convertedNamespaceOf, withCurrentCopies, writeLines } from './write-lines'
+import { withCurrentCopies, writeLines } from './write-lines'
 
 /** It throws a `QueryError` for a bad line, and for a rule of which it cannot tell whether a person has added it. */
 export function compileSource(given: Workspace, setting: LinesSetting): LinesOutcome {
@@ -44,10 +46,11 @@ export function compileSource(given: Workspace, setting: LinesSetting): LinesOut
   rejectEarlierEdits(given, older, setting)
   const defined = defineWords(convertNamespaces(given, older, setting), ({ place }) => place, setting)
   const { compared, warnings } = withPlatformRules(defined, compareSource(defined, setting.today), setting)
+  for (const one of compared) rejectReopened(one)
   rejectUnlisted(defined, compared, setting)
-  for (const { lines, comparison } of compared) rejectContradictions(defined, lines, comparison.missing)
+  for (const { lines, comparison } of compared) rejectContradictions(lines, comparison.missing)
 
-  const changed = compared.filter((one) => hasRuleDifferences(one.comparison) || hasOtherLines(defined, one))
+  const changed = compared.filter((one) => hasRuleDifferences(one.comparison) || hasOtherLines(one))
   const written = writeLines(defined, changed.map(writeOf), ({ id }) => isPatternStated(defined, id))
   const names = compared.map(({ line }) => line.name)
   const workspace = withCurrentCopies(withRemovals(written, compared, setting.today), names)
@@ -98,10 +101,21 @@ function withPlatformRules(
   return {
     compared: compared.map((one) => {
       const permits = further.get(one.line.name)
-      return permits === undefined ? one : compareNamespace(one, withFurtherPermits(one.lines, permits))
+      return permits === undefined
+        ? one
+        : compareNamespace(one, withFurtherPermits(one.lines, permits), one.storedLines)
     }),
     warnings: checked.flatMap(({ warnings }) => warnings),
   }
+}
+
+/** `kubectl apply` deletes nothing, so no command deletes a default deny. */
+function rejectReopened({ line, target, file }: ComparedNamespace): void {
+  const direction = directions.find((one) => line[one] === 'open' && hasOwnDefaultDeny(target, one))
+  if (direction !== undefined)
+    throw badRequest(
+      `${accessPathOf(file.path)}: the namespace ${line.name} has ${direction}=open, but its policies still deny that by default\nTo allow everything, delete that field and add a line for it. To remove the default deny, delete its file and every ${direction} rule, in the cluster too.`,
+    )
 }
 
 function rejectUnlisted(
@@ -132,8 +146,7 @@ function rejectUnlisted(
 }
 
 /** True if an answer, a date or a group has changed a line, also if its rules stay. */
-function hasOtherLines(workspace: Workspace, { line, lines }: ComparedNamespace): boolean {
-  const stored = convertedNamespaceOf(workspace, line.name).lines
+function hasOtherLines({ lines, storedLines: stored }: ComparedNamespace): boolean {
   const isSame = <Value>(first: readonly Value[], second: readonly Value[]): boolean =>
     first.length === second.length && first.every((value, at) => value === second[at])
   return !isSame(stored.permits, lines.permits) || !isSame(stored.notes, lines.notes)

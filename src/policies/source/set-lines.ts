@@ -9,7 +9,9 @@ import { hasRuleDifferences } from '#policies/reconcile/compare-lines'
 import { editedSince } from '#policies/reconcile/edit-workspace'
 import { isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
-import type { Workspace } from '#policies/store/workspace'
+import { printWorkloadLines } from '#policies/store/lines/workload-line'
+import { workloadsOfStore } from '#policies/store/relate-ends'
+import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { isConverted, policiesInFiles, storeOf } from '#policies/store/workspace'
 import { allowLines } from './allow-lines'
 import { compareSource } from './compare-source'
@@ -53,7 +55,10 @@ export function setLines(given: Workspace, choice: LinesChoice, setting: LinesSe
 
 function endNamespacesOf(workspace: Workspace, pattern: Pattern): readonly string[] {
   const hasEnd = (name: string): boolean => podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, name))
-  return [...workspace].flatMap(([name, input]) => (hasEnd(name) && !input.isOutside ? name : []))
+  // An overlay of the cluster can be outside its directory. It then has Portolan's files already.
+  const isEditable = (name: string, { isOutside }: NamespaceInput): boolean =>
+    !isOutside || isConverted(workspace, name) || olderNamespacesAmong(workspace, [name]).length > 0
+  return [...workspace].flatMap(([name, input]) => (hasEnd(name) && isEditable(name, input) ? name : []))
 }
 
 /** A namespace with only handwritten policies gets an access file if they isolate an end, and may not admit the connection. */
@@ -82,8 +87,14 @@ function changedLinesOf(before: Workspace, after: Workspace): Pick<LinesReport, 
   })
   const onlyIn = (own = new Set<string>(), other = new Set<string>()): readonly string[] =>
     [...own].filter((text) => !other.has(text))
+  // The selector of a workload that no file had comes from manifests or from the cluster, so the user should see it.
+  const known = workloadsOfStore(storeOf(before))
+  const defined = [...workloadsOfStore(storeOf(after))].flatMap(([key, lines]) => (known.has(key) ? [] : lines))
   return {
-    addedLines: [...new Set(changed.flatMap(([old, next]) => onlyIn(next, old)))],
+    addedLines: [
+      ...new Set(changed.flatMap(([old, next]) => onlyIn(next, old))),
+      ...defined.flatMap(printWorkloadLines),
+    ],
     removedLines: [...new Set(changed.flatMap(([old, next]) => onlyIn(old, next)))],
   }
 }

@@ -100,7 +100,7 @@ export function outdatedCopiesOf(
     namespaces.flatMap((namespace) => {
       const input = workspace.get(namespace)
       const carrier = input && carrierOf(parseInput(namespace, input), namespace)
-      if (input === undefined || carrier === undefined || input.isOutside) return []
+      if (input === undefined || carrier === undefined) return []
       const written = carrier.annotations[decisionsAnnotation] ?? ''
       const { text } = copyOf(copying, namespace, input)
       // The copy of 0.11.0 has further guarantees. It stays until a decision changes it.

@@ -126,11 +126,8 @@ function wordLostDns(items: readonly ChangeItem[]): readonly string[] {
   return subjects.length === 0 ? [] : [`DNS stops for ${joinWithLimit([...new Set(subjects)], 2)}.`]
 }
 
-function wordHeadline(
-  { items, trials, policies, findings, summary, account, meshObjects, entrances, rules = [] }: ChangeReview,
-  access: readonly FoldedAccess[],
-  hasUnjudged: boolean,
-): readonly string[] {
+function wordHeadline(review: ChangeReview, access: readonly FoldedAccess[], hasUnjudged: boolean): readonly string[] {
+  const { items, trials, policies, findings, summary, account, meshObjects, entrances, rules = [] } = review
   const count = (change: FoldedAccess['change']): number => access.filter((row) => row.change === change).length
   const pairs = (change: FoldedAccess['change'], one: string, many: string): string | false =>
     count(change) > 0 && `${counted(count(change), `client-server pair ${one}`, `client-server pairs ${many}`)}.`
@@ -162,6 +159,7 @@ function wordHeadline(
   if (hasUnjudged) return account.some(needsRecord) ? ['A changed file was not judged.'] : []
   if (account.some(needsRecord)) return ['A changed file was not judged, and the rest of the change affects no access.']
   const isComplete = findings.length === 0 && !account.some(isLeftOver)
+  if (isComplete && wordLiftedDenials(review).length > 0) return ['No rule changes yet.']
   return [isComplete ? 'The change affects no access.' : 'What was read of the change affects no access.']
 }
 

@@ -85,7 +85,7 @@ export function wordConflict(conflict: LineConflict): string {
     case 'rule-admits':
       return conflict.line === undefined
         ? `${conflict.policy} ${conflict.isCertain ? 'admits' : 'may admit'} ${title}. Narrow its rule at ${conflict.place}.`
-        : `The wider line at ${conflict.line} ${conflict.isCertain ? 'admits' : 'may admit'} ${title}. Replace it with narrower lines.`
+        : `The line at ${conflict.line} ${conflict.isCertain ? 'admits' : 'may admit'} ${title}. Delete it, or replace it with narrower lines.`
     default:
       return `The guarantee '${conflict.guarantee}' ${conflict.isCertain ? 'forbids' : 'may forbid'} ${title}, which ${conflict.line} allows. Only an except line in ${decisionsFile} makes an exception.`
   }

@@ -23,6 +23,7 @@ export function lineCommandsOf(start: Start): readonly Command[] {
     'run policy allow inside': (state) => allowInside(cluster, state, 'command'),
     'type a denial of the inner one': (state) => denyInner(cluster, state, 'typed'),
     'run policy block for the inner one': (state) => denyInner(cluster, state, 'command'),
+    'delete the line of the group': deleteGroup,
     'delete the line of the wide set': (state) => deleteWide(cluster, state),
     'copy the line of the wide set for the other member': (state) => copyWide(cluster, state),
   }
@@ -115,4 +116,10 @@ function copyWide(cluster: SmallCluster, { files, decided, known }: State): Step
     },
     mayBeRefused: overlaps(other.set, decided.guaranteed),
   }
+}
+
+function deleteGroup({ files, decided }: State): Step | undefined {
+  if (decided.group.length === 0) return undefined
+  const edited = editAccess(files, (text) => text.replaceAll(/^group .*\n/gm, ''))
+  return { files: edited, command: ['compile'], decided: { ...decided, group: [] } }
 }
