@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { BenchRows } from './bench-postgres'
 import { median } from './bench-store'
 
-const perNamespace = 20
+export const perNamespace = 20
 
 export function benchPatterns(
   workloads: number,
@@ -61,7 +61,7 @@ export function writeClosedCluster(workloads: number, directory: string): (name:
 }
 
 /** Five of each: between namespaces, to one port from every pod, to the internet, and between globs. */
-function guaranteesFor(namespaces: number): string {
+export function guaranteesFor(namespaces: number): string {
   const lines = [0, 1, 2, 3, 4].flatMap((at) => [
     `team-${at}/* -> team-${(at + 3) % namespaces}/*`,
     `* -> team-${at}/app-${at}:5432`,
@@ -71,12 +71,12 @@ function guaranteesFor(namespaces: number): string {
   return lines.map((line) => `deny ${line}\n`).join('')
 }
 
-const namespaceOf = (at: number): string => `team-${Math.floor(at / perNamespace)}`
-const labelsOf = (at: number): { readonly app: string } => ({ app: `app-${at % perNamespace}` })
+export const namespaceOf = (at: number): string => `team-${Math.floor(at / perNamespace)}`
+export const labelsOf = (at: number): { readonly app: string } => ({ app: `app-${at % perNamespace}` })
 const addressOf = (at: number): string => `10.16.${(at + 2) >> 8}.${(at + 2) & 255}`
 
 /** Each workload calls two of its namespace, and one of the next. `step` is -1 for its clients. */
-function neighborsOf(at: number, count: number, step: 1 | -1): readonly number[] {
+export function neighborsOf(at: number, count: number, step: 1 | -1): readonly number[] {
   const first = at - (at % perNamespace)
   const near = [1, 7].map((distance) => first + ((at + step * distance + perNamespace) % perNamespace))
   return [...near, (at + step * perNamespace + count) % count]

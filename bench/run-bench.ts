@@ -27,6 +27,7 @@ import { benchAnalysisLatency, benchGrowth } from './bench-growth'
 import { benchHubble } from './bench-hubble'
 import { benchInbox } from './bench-inbox'
 import { benchLedger } from './bench-ledger'
+import { benchLines } from './bench-lines'
 import { benchMaps } from './bench-maps'
 import { benchMetrics } from './bench-metrics'
 import { benchMonths } from './bench-months'
@@ -268,6 +269,7 @@ const benches = {
   final: async () => benchFinalCheck(isQuick ? 200 : 2000, directory),
   namespaces: async () => benchClusterReview(Math.min(rounds, 3), directory),
   company: () => benchCompany(isQuick ? [1] : [1, 2, 3], directory),
+  lines: async () => benchLines(isQuick ? 200 : 2000, Math.min(rounds, 3), directory),
   patterns: async () => benchPatterns(isQuick ? 200 : 2000, Math.min(rounds, 3), directory),
   daily: () => benchDailyJob(isQuick ? [1] : [1, 2, 3], isQuick ? 7 : 30, say),
   months: () => benchMonths(isQuick ? [1] : [1, 2, 3], 30, say),

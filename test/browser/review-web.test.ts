@@ -422,7 +422,7 @@ test('a file that has changed on disk is not overwritten, and the decisions are 
   await refusal.waitFor({ state: 'detached' })
   await button(page, 'Write files').click()
   await textOf(summary(page)).toMatch(/^READY.*Wrote/s)
-  expect(readFileSync(decisions, 'utf8')).toMatch(/^# second\n.*accept /s)
+  expect(readFileSync(decisions, 'utf8')).toMatch(/^# second\n.*^accept /ms)
 })
 
 test('READY says that one direction stays open, and the scope closes it later', async () => {

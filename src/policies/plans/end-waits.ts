@@ -1,12 +1,15 @@
 /** Ends waits, in the decisions file and in the lines that hold them. */
 
+import { accessIn } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
+import { within } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisionFiles, joinPaths } from '#policies/reconcile/edit-workspace'
 import { titleOfDecision } from '#policies/store/decisions'
 import { removeWaitLines } from '#policies/store/decisions-text'
 import { parseConnection } from '#policies/store/parse-subject'
+import type { Permit } from '#policies/store/permits'
 import { withChangedFacts } from '#policies/store/permits'
 import { isConverted } from '#policies/store/workspace'
 import { changeLines, heldNamespacesOf } from './change-lines'
@@ -38,7 +41,12 @@ export function withoutWaits(assessment: ClusterAssessment, connections: readonl
       // With --owner, the files of the server can be another team's.
       const isOwn =
         assessment.owner === undefined ? waiting.length > 0 : waiting.some(({ subjects }) => subjects !== undefined)
-      return isOwn ? { lines: withChangedFacts(lines, end) } : undefined
+      // A denial spares no wait, but it would spare the line that nobody has answered.
+      const holes = lines.notes.filter(({ verb }) => verb === 'deny').flatMap(accessIn)
+      const isDenied = (permit: Permit): boolean =>
+        end(permit.facts)?.verb === 'allow' && within([permit], holes).length > 0
+      const permits = lines.permits.filter((permit) => !isDenied(permit))
+      return isOwn ? { lines: withChangedFacts({ ...lines, permits }, end) } : undefined
     },
   )
   const homes = [...workspace.keys()].map((namespace) => ({ namespace }))

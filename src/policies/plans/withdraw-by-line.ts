@@ -19,6 +19,8 @@ import { editDecisions, joinPaths } from '#policies/reconcile/edit-workspace'
 import type { Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { printDecision } from '#policies/store/decisions-text'
+import { itemId } from '#policies/store/item-id'
+import { parseTitledEnd } from '#policies/store/titled-ends'
 import { changeLines, heldNamespacesOf } from './change-lines'
 import type { Choices } from './choose-items'
 import { reasonsOf } from './choose-items'
@@ -73,7 +75,12 @@ export function withdrawByLine(
   const withdrawn = followAcceptances(assessment, changed, choices.assess)
   const decisions = denied.flatMap((id) => {
     const lines = linesWithId(assessment.decisions, id)
-    const line = printDecision({ verb: 'deny', id, subject: lines[0]?.title ?? '', reason: reasons.get(id) })
+    const line = printDecision({
+      verb: 'deny',
+      id: idOfDenial(id, lines),
+      subject: lines[0]?.title ?? '',
+      reason: reasons.get(id),
+    })
     const ends = [...new Set(lines.flatMap(namespacesOfLine))].filter((name) => isHeld(assessment, name))
     return ends.map((namespace) => ({ namespace, line }))
   })
@@ -114,7 +121,15 @@ function endedWaits({ decisions }: ClusterAssessment, ids: readonly string[]): R
 function denialOfLines(view: Assessed, id: string, reason: string | undefined): readonly AccessLine[] {
   const allowed = linesWithId(view.decisions, id).filter(({ verb }) => verb !== 'deny')
   const facts = { reason, date: printDay(presentTimeOf(view)) }
+  const own = idOfDenial(id, allowed)
   const [set] = allowed.flatMap((line) => setOfLine(line) ?? [])
-  const ofSet = set === undefined ? [] : linesOfDeniedSet(view, { denial: { ...set, id }, need: undefined }, facts)
-  return ofSet.length > 0 ? ofSet : lineWithDenial(view, allowed, { ...facts, id })
+  const ofSet = set === undefined ? [] : linesOfDeniedSet(view, { denial: { ...set, id: own }, need: undefined }, facts)
+  return ofSet.length > 0 ? ofSet : lineWithDenial(view, allowed, { ...facts, id: own })
+}
+
+/** A block of addresses passes its id on when it grows. Its denial needs another, or allowing the grown block would delete it. */
+function idOfDenial(id: string, lines: readonly AccessLine[]): string {
+  const [set] = lines.flatMap((line) => setOfLine(line) ?? [])
+  const isBlock = set !== undefined && [set.source, set.target].some((end) => parseTitledEnd(end)?.kind === 'range')
+  return isBlock ? itemId('denied', '', titleOfDecision({ subject: set })) : id
 }

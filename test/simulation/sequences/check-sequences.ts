@@ -31,6 +31,28 @@ export async function checkSequences(
   }
 }
 
+/** Runs one sequence, whose steps have the names of their commands, and returns its faults. */
+export async function checkSequence(cluster: SmallCluster, names: readonly string[]): Promise<readonly Fault[]> {
+  const root = mkdtempSync(join(tmpdir(), 'portolan-sequences-'))
+  try {
+    const directory = new Directory(cluster, root)
+    const { start, first } = await closeCluster(directory)
+    let reached: Reached = { state: first, steps: [] }
+    for (const name of names) {
+      const result = await takeStep(
+        directory,
+        reached,
+        commandsOf(start).find((one) => one.name === name),
+      )
+      if (result.faults.length > 0) return result.faults
+      reached = result
+    }
+    return []
+  } finally {
+    rmSync(root, { recursive: true })
+  }
+}
+
 async function search(directory: Directory, length: number, steps: CommandsOf): Promise<Checked> {
   const { start, first } = await closeCluster(directory)
   const commands = steps(start)
