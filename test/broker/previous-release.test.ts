@@ -37,7 +37,8 @@ const eighth: Release = { version: '0.8.0', now: '2026-12-31T11:56:00', spooledF
 const ninth: Release = { version: '0.9.0', now: '2027-01-01T06:08:00', spooledFlows: 25 }
 const tenth: Release = { version: '0.10.0', now: '2027-01-02T14:42:00', spooledFlows: 24 }
 const eleventh: Release = { version: '0.11.0', now: '2027-01-04T04:42:00', spooledFlows: 48 }
-const releases = [first, second, third, fourth, fifth, sixth, seventh, eighth, ninth, tenth, eleventh]
+const twelfth: Release = { version: '0.12.0', now: '2027-01-04T21:20:00', spooledFlows: 4 }
+const releases = [first, second, third, fourth, fifth, sixth, seventh, eighth, ninth, tenth, eleventh, twelfth]
 
 const recorded = ({ version, subdirectory = '' }: Release, name: string): string =>
   join('test/recordings', version, subdirectory, name)
@@ -101,7 +102,7 @@ async function expectReportsStored(release: Release, broker: TestBroker): Promis
 }
 
 // The embedded database of 0.5.0 has other traffic, and is tested with the long memory.
-test.each([first, second, third, fourth, sixth, seventh, eighth, ninth, tenth, eleventh])(
+test.each([first, second, third, fourth, sixth, seventh, eighth, ninth, tenth, eleventh, twelfth])(
   'the embedded database of $version opens with all its data, and accepts the reports of its agent',
   async (release) => {
     const broker = await openEmbedded(release)
@@ -194,7 +195,7 @@ test('a backup of 0.1.0 restores into the embedded database, and top says which 
   await expectSameData(first, broker)
 })
 
-test.each([second, third, fourth, sixth, seventh, eighth, ninth, tenth, eleventh])(
+test.each([second, third, fourth, sixth, seventh, eighth, ninth, tenth, eleventh, twelfth])(
   'a backup of $version restores into the embedded database, with its failures',
   async (release) => {
     const broker = await restoreEmbedded(release)
@@ -214,6 +215,7 @@ test.each([
   { ...ninth, services: 3, pods: 5, api: '10.244.1.2' },
   { ...tenth, services: 3, pods: 5, api: '10.244.1.2' },
   { ...eleventh, services: 3, pods: 5, api: '10.244.1.2' },
+  { ...twelfth, services: 2, pods: 2, api: '10.244.1.2' },
 ])('a collect archive of $version supplies its objects, node state and recorded failures', async (release) => {
   const from = ['--from', recorded(release, 'cluster.tar.gz')]
   const { code, out } = await runWords(['check', ...from])
@@ -222,6 +224,13 @@ test.each([
   expect(out).toContain('the state of 1 of 1 node, and 1 recorded failure')
   const path = await runWords(['path', 'shop/deploy/web', `${release.api}:9`, ...from])
   expect(path.out.replaceAll(/\s+/g, ' ')).toMatch(/Observed: (?:refused 1 time|1 of 1 refused).* dev veth\w+/)
+})
+
+test('a saved record of 0.12.0 supplies its flows to a review', async () => {
+  const input = ['--flows', recorded(twelfth, 'record'), '--from', recorded(twelfth, 'cluster.tar.gz')]
+  const { code, out } = await runWords(['policy', 'review', newDirectory(), '-n', 'shop', ...input, '-o', 'json'])
+  expect(code).toBe(1)
+  expect(JSON.parse(out).items).toContainEqual(expect.objectContaining({ title: 'shop/web → shop/api:8080' }))
 })
 
 test('a .portolan.yaml of 0.3.0 and 0.4.0 keeps the meaning of every key', async () => {

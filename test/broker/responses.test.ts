@@ -95,7 +95,7 @@ const streams = ['/metrics', '/metrics/traffic', '/api/v1/flows/stream', '/api/v
 test('every read route returns non-empty data that matches its schema', () => expectReadsToMatch(document))
 
 // A released CLI validates each response against its own schemas.
-test.each(['0.8.0', '0.9.0', '0.10.0', '0.11.0'])(
+test.each(['0.8.0', '0.9.0', '0.10.0', '0.11.0', '0.12.0'])(
   'every read route of %s still matches the schema of that release',
   (release) =>
     expectReadsToMatch(JSON.parse(gunzipSync(readFileSync(`test/recordings/${release}/openapi.json.gz`)).toString())),

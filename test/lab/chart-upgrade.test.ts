@@ -39,6 +39,7 @@ describeLab('an upgrade from an earlier chart', () => {
     ['0.9.0', 'portolan-ninth', false],
     ['0.10.0', 'portolan-tenth', false],
     ['0.11.0', 'portolan-eleventh', false],
+    ['0.12.0', 'portolan-twelfth', false],
   ])('--reuse-values keeps the settings, the tokens and the volume of %s', async (release, name, lacksNodeState) => {
     const claimUid = async () =>
       (await lab.api('GET', `/api/v1/namespaces/${name}/persistentvolumeclaims/${name}-broker`)).metadata.uid
@@ -63,20 +64,30 @@ describeLab('an upgrade from an earlier chart', () => {
     expect(volumeMounts).toContainEqual(expect.objectContaining({ name: 'cilium-bpf' }))
   })
 
-  test.each(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0'])(
-    '--reuse-values from %s works with PostgreSQL, TLS, Kubernetes tokens and enforcement',
-    async (release) => {
-      const name = `portolan-full-${release.replaceAll('.', '')}`
-      const settings = [
-        'broker.database.existingSecret=db,broker.replicas=2,broker.tls.existingSecret=tls,broker.kubernetesAuth=true',
-        'enforcement.enabled=true,enforcement.cni.enabled=true',
-      ]
-      await install(name, release, `--set=${settings}`)
-      await helm(name, 'upgrade', chartPath, '--reuse-values')
-      const { replicas, template } = (await read(name, 'deployments', 'broker')).spec
-      expect([replicas, template.spec.containers[0].readinessProbe.httpGet.scheme]).toEqual([2, 'HTTPS'])
-    },
-  )
+  test.each([
+    '0.1.0',
+    '0.2.0',
+    '0.3.0',
+    '0.4.0',
+    '0.5.0',
+    '0.6.0',
+    '0.7.0',
+    '0.8.0',
+    '0.9.0',
+    '0.10.0',
+    '0.11.0',
+    '0.12.0',
+  ])('--reuse-values from %s works with PostgreSQL, TLS, Kubernetes tokens and enforcement', async (release) => {
+    const name = `portolan-full-${release.replaceAll('.', '')}`
+    const settings = [
+      'broker.database.existingSecret=db,broker.replicas=2,broker.tls.existingSecret=tls,broker.kubernetesAuth=true',
+      'enforcement.enabled=true,enforcement.cni.enabled=true',
+    ]
+    await install(name, release, `--set=${settings}`)
+    await helm(name, 'upgrade', chartPath, '--reuse-values')
+    const { replicas, template } = (await read(name, 'deployments', 'broker')).spec
+    expect([replicas, template.spec.containers[0].readinessProbe.httpGet.scheme]).toEqual([2, 'HTTPS'])
+  })
 
   test('--reset-then-reuse-values adds the new defaults', async () => {
     await install('portolan-reset', '0.1.0', '--set=logLevel=warn')

@@ -194,10 +194,10 @@ test('resumes the answers of 0.10.0, which keep the date of their file', async (
   expect(code).toBe(0)
 })
 
-test('resumes the answers of 0.11.0, which keep their own date', async () => {
+test.each(['0.11.0', '0.12.0'])('resumes the answers of %s, which keep their own date', async (version) => {
   const directory = newDirectory()
   await type([directory, ...record], 'b', hangUp)
-  cpSync('test/recordings/0.11.0/answers.json', answersFile())
+  cpSync(`test/recordings/${version}/answers.json`, answersFile())
   utimesSync(answersFile(), new Date('2026-12-20'), new Date('2026-12-20'))
   await type([directory, ...record], '', 'a', hangUp)
   const { code, out } = await type([directory, ...record], '')

@@ -187,6 +187,7 @@ test.each([
   ['0.9.0', asksAgain],
   ['0.10.0', asksAgain],
   ['0.11.0', refuses],
+  ['0.12.0', refuses],
 ])('the files and the decisions of %s stay READY, and its denials still hold', async (version, withoutDecisions) => {
   const root = mkdtempSync(join(tmpdir(), 'portolan-ledger-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
