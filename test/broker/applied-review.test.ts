@@ -141,7 +141,7 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
     for (const firstPort of [3000, 2000, 1000]) {
       skipToNextReview(broker())
       await report(broker(), scanOf(web, broker().clock.now() - second, firstPort, 200))
-      for (const { name, message } of await events()) if (message.includes('shows no success')) names.add(name)
+      for (const { name, message } of await events()) if (message.includes('never succeeded')) names.add(name)
       for (const line of await series('blocked_unexpected')) lines.add(line)
     }
     expect([names.size, lines.size]).toEqual([10, 1])

@@ -293,7 +293,7 @@ test('an item links to its flows, a usual connection can be blocked, and an old 
 })
 
 test('a row keeps its own answer when one key answers the rest of its table', async () => {
-  const { page } = await open(`${demo.url}/review?find=outside+servers`)
+  const { page } = await open(`${demo.url}/review?find=external+destinations`)
   await button(rows(page).filter({ hasText: 'hooks.chat.example' }), 'Block').click()
   await page.keyboard.press('o')
   await button(page, 'Summary').click()

@@ -170,7 +170,7 @@ test('rows are sorted, searched and answered together, and one answer takes the 
 
 test('a laptop shows eight rows of a large table, with the details of the one that was clicked', async () => {
   const { page } = await open((await serve(newDirectory())).review, { viewport: { width: 1366, height: 850 } })
-  await button(list(page), /outside servers/).click()
+  await button(list(page), /external destinations/).click()
   await rows(page).nth(1).locator('b').click()
   await textOf(item(page).locator('[aria-current=true] + .row-details')).toMatch(/had .*address.*Proposed: Allow/s)
   expect(await item(page).locator('.row-details').count()).toBe(1)

@@ -24,7 +24,7 @@ so it cannot have been the source. The broker leaves those flows unattributed.`,
   },
   {
     title: 'What would default deny cut off?',
-    description: 'The review compares a directory of policy files, here an empty one, with the record.',
+    description: 'The review compares a directory of policy files, here an empty one, with the recorded traffic.',
     command: review,
   },
   {

@@ -12,7 +12,7 @@ import type { ServerFlags } from './tools'
 export function addMcp(program: Command, { io, end }: CommandContext): void {
   const command = program.command('mcp').description('Serve read-only tools to an AI assistant over MCP')
   addRepositoryOptions(addObjectOptions(command))
-    .option('--broker <url>', 'Read the record from this broker; without a URL, PORTOLAN_BROKER')
+    .option('--broker <url>', 'Read recorded traffic from this broker; without a URL, PORTOLAN_BROKER')
     .option('--token-file <file>', 'File with the token for the broker (or PORTOLAN_TOKEN)')
     .option(
       '--policies <dir>',

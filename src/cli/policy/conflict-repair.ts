@@ -22,7 +22,7 @@ export function withRepair(error: unknown, directory: string, command?: string):
     error.code,
     [
       error.message,
-      `Keep the lines of both sides in ${decisionsFile} and ${accessFile}, except those that a side has deleted. This then prints the policies anew, unless a person has edited them:`,
+      `Keep the lines of both sides in ${decisionsFile} and ${accessFile}, except those that a side has deleted. This command then writes the policies again, unless a person has edited them:`,
       `  git checkout --ours --${each((path) => shellCommand` ${path}`)} && ${printAnew}`,
     ].join('\n'),
   )

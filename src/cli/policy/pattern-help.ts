@@ -13,12 +13,12 @@ export const reachPatternHelp = `A workload alone lists its ingress and its egre
 For an end *, the others that can connect are listed beside the pods.
 The status is 0 if anything in the pattern can connect, and 1 if nothing can.`
 
-export const reviewPatternHelp = `  --allow 'shop/web -> payments/gateway:8080'  writes its rules at both ends
+export const reviewPatternHelp = `  --allow 'shop/web -> payments/gateway:8080'  writes egress and ingress rules
   A name as the server of --allow needs a plugin with rules for names (Cilium).
   --never 'dev/* -> payments/*'  is a guarantee, which blocks nothing itself
   Every review tests the policies against each guarantee. Its exceptions are
   --except, which writes no rule, and --allow with a narrower pattern. To lift a
-  guarantee, delete its lines from portolan-decisions.txt.
+  guarantee, delete its never and except lines from portolan-decisions.txt.
   --enforce 'dev/* -> payments/*'  is a guarantee that blocks: no namespace can
   override its deny policies. --remove PATTERN deletes only those policies.
   --remove 'shop/web -> shop/db:5432'  deletes the rules that allow it

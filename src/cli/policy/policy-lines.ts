@@ -58,7 +58,7 @@ export function addPolicyAllow(policy: Command, context: CommandContext): void {
   addConnectionCommand(
     policy
       .command('allow')
-      .description('Allow one connection, and write its rules at both ends')
+      .description('Allow one connection, and write its egress and ingress rules')
       .addHelpText('after', allowHelp),
     'allow',
     context,
@@ -69,7 +69,7 @@ export function addPolicyBlock(policy: Command, context: CommandContext): void {
   addConnectionCommand(
     policy
       .command('block')
-      .description('Block one connection, and delete its rules at both ends')
+      .description('Block one connection, and delete its egress and ingress rules')
       .addHelpText('after', blockHelp),
     'block',
     context,

@@ -26,10 +26,23 @@ type ReviewCall = Partial<Pick<PrintSetting, 'listsUsual' | 'write'>> & {
   readonly options?: string
 }
 
+const commonTasks = `Common tasks:
+  Write default deny from recorded traffic, one question at a time
+    portolan policy review DIR -A --start all --broker URL -i
+  Check a pull request
+    portolan policy review DIR --base BASE_DIR
+  Allow or block one connection
+    portolan policy allow shop/web shop/db:5432 DIR
+    portolan policy block shop/web shop/db DIR
+  Write the policies after you edit portolan-access.txt
+    portolan policy compile DIR
+`
+
 export function addPolicyReview(policy: Command, { io, end }: CommandContext): void {
   const command = policy
     .command('review')
     .description('Take namespaces to default deny, and keep them there')
+    .addHelpText('before', commonTasks)
     .addHelpText(
       'after',
       '\nWithout --flows or --broker, it judges only what needs no traffic: exposure,\nopen rules, declared connections and guarantees. Try: portolan policy review .',
@@ -43,12 +56,12 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
         .conflicts(['start', 'ask', 'owner', 'deny', 'never', 'enforce', 'remove', 'failOn']),
     )
     .addOption(
-      new Option('--start <name|all>', 'With -A, close this namespace too; may repeat')
+      new Option('--start <name|all>', 'With -A, add a default deny to this namespace too; may repeat')
         .argParser(repeatableOption(asText))
         .conflicts('namespace'),
     )
     .addOption(
-      new Option('--like <dir>', "Propose the answers of another cluster's directory")
+      new Option('--like <dir>', 'Suggest the answers that you gave for the cluster in this directory')
         .argParser(asText)
         .conflicts('base'),
     )

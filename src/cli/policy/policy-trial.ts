@@ -34,10 +34,10 @@ export function addPolicyTrial(policy: Command, { io, end }: CommandContext): vo
   const command = policy
     .command('trial')
     .description('Print policies that open a workload or namespace for a time')
-    .argument('[WORKLOAD...]', 'NAMESPACE/NAME or NAMESPACE/KIND/NAME, to open at both ends')
+    .argument('[WORKLOAD...]', 'NAMESPACE/NAME or NAMESPACE/KIND/NAME, to open as a client and as a server')
     .option(
       '-n, --namespace <name>',
-      'Without WORKLOAD, open this namespace’s own end; may repeat',
+      'Without WORKLOAD, allow all ingress and egress of this namespace; may repeat',
       repeatableOption(asNamespace),
     )
     .addOption(
@@ -49,7 +49,10 @@ export function addPolicyTrial(policy: Command, { io, end }: CommandContext): vo
         .conflicts(['namespace', 'except']),
     )
     .addOption(
-      new Option('--for <period>', `Time until the trial is overdue, at most ${maxTrialDays}d`)
+      new Option(
+        '--for <period>',
+        `A review fails after this time, at most ${maxTrialDays}d. The trial stays until you delete it`,
+      )
         .argParser(asTrialMs)
         .default(asTrialMs('7d'), '7d'),
     )

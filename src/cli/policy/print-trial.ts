@@ -117,7 +117,7 @@ export function printRolloutNotes(plans: readonly TrialPlan[], options: NoteOpti
 }
 
 function describeAccess({ access }: TrialPlan): string {
-  if (access === undefined) return 'Once applied, the namespace’s own end allows every connection.'
+  if (access === undefined) return 'Once applied, the namespace allows all ingress and egress.'
   const ports =
     access.ports.length === 0 ? 'every port, because it declares none' : joinWithLimit(access.ports.map(printPort))
   return `Once applied, it can call any server, and any client can call it on ${ports}.`

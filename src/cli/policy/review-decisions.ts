@@ -25,7 +25,7 @@ export function addDecisionOptions(command: Command): () => readonly GivenDecisi
   }
   add('allow', 'id|usual|all|tested|pattern', 'Add the rules of an item or a PATTERN, or accept an item; may repeat')
   add('deny', 'id|pattern', 'Block an item. With a PATTERN, it is the same as --never; may repeat')
-  add('never', 'pattern', 'State a guarantee, which every review tests, and which blocks nothing; may repeat')
+  add('never', 'pattern', 'State a guarantee: an assertion that every review tests. It blocks nothing; may repeat')
   add('enforce', 'pattern', 'State a guarantee, and write cluster-wide deny policies for it; may repeat')
   add('ask', 'id', 'Keep an item working for 30 days, and list it for its owner; may repeat')
   add('group', 'pods', 'State that these pods are one application, whose rules cover its next member; may repeat')
@@ -33,10 +33,10 @@ export function addDecisionOptions(command: Command): () => readonly GivenDecisi
   add(
     'remove',
     'id|unused|gone|pattern|pods',
-    'Delete a rule, the unused rules that are safe to delete, those whose end is gone, the access of a PATTERN, or a group; may repeat',
+    'Delete a rule, the unused rules that are safe to delete, those whose client or server is gone, the access of a PATTERN, or a group; may repeat',
   )
-  add('reprint', 'file', "Print this policy of Portolan's anew from the stored access, as after a merge; may repeat")
-  add('reason', 'text', 'Store this reason with the decisions since the previous --reason; may repeat')
+  add('reprint', 'file', "Write this policy of Portolan's again from portolan-access.txt, as after a merge; may repeat")
+  add('reason', 'text', 'Store a reason. Put it after the decisions that it explains; may repeat')
   command.addHelpText('after', `${patternHelp}\n${reviewPatternHelp}`)
   return () => attachReasons(words)
 }

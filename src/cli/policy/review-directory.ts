@@ -149,7 +149,7 @@ function whyUnchanged({ outcome, unusedRemoval }: ClusterReview, given: readonly
   if (unusedRemoval?.removed.length === 0) return 'no unused rule can be removed without its id'
   if (settled.length === 0 && given.every(({ id }) => id === usualId) && items.some(isBlocking))
     return 'no usual connection lacks a rule; one that is new, rare or not recorded yet needs its id'
-  if (settled.length === 0) return 'the started namespaces had nothing to decide; --start closes another'
+  if (settled.length === 0) return 'the namespaces with a default deny had nothing to decide; --start closes another'
   return `the files already allow ${settled.map(({ id }) => id).join(' and ')}; if the cluster blocks that, apply the files`
 }
 

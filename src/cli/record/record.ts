@@ -106,7 +106,7 @@ async function runRecord(
     return 3
   }
   if (record.isInterrupted) {
-    printFields(io, [['Stopped', 'The record can lack calls, so no policy was written.']])
+    printFields(io, [['Stopped', 'The recorded traffic can lack calls, so no policy was written.']])
     printReviewCommand(io, reviewWords(record.directory))
     return 3
   }
@@ -117,7 +117,7 @@ async function runRecord(
     options.every(({ name }) => !writingOptions.includes(name) && name !== 'owner')
   const words = [...reviewWords(record.directory, failure === undefined ? options : reading), ...(asks ? ['-i'] : [])]
   if (failure === undefined && record.commandEnd?.kind === 'stopped')
-    printFields(io, [['Warning', `The command ${record.commandEnd.how}, so the record can lack calls.`]])
+    printFields(io, [['Warning', `The command ${record.commandEnd.how}, so the recorded traffic can lack calls.`]])
   io.err('\n')
   const status = await review(io, words, () => runOn(io, words), flags)
   if (!asks && !flags.interactive && !flags.web && undefinedOnError(browser.answers.read)?.length)
@@ -156,7 +156,9 @@ function scopeOf({ namespace, allNamespaces, start }: RecordFlags): readonly str
 /** Tests that did not pass have not made all their calls, so policies from their record would block the others. */
 function failureOfCommand({ commandEnd }: MadeRecord, { allow = [] }: RecordFlags): string | undefined {
   const isFailed = commandEnd?.kind === 'failed' || (commandEnd?.kind === 'stopped' && allow.includes('tested'))
-  return isFailed ? `The command ${commandEnd.how}, so the record can lack calls. No file was written.` : undefined
+  return isFailed
+    ? `The command ${commandEnd.how}, so the recorded traffic can lack calls. No file was written.`
+    : undefined
 }
 
 /** Runs the review, and prints how to repeat it if it is aborted or refuses its flags. */

@@ -19,7 +19,8 @@ export const generateFindings = {
   },
   'generate.blocked-on-purpose': {
     severity: 'warning',
-    meaning: 'A denial or a guarantee in portolan-decisions.txt forbids a connection, so the draft has no rule for it.',
+    meaning:
+      'A deny line in portolan-access.txt or a never line in portolan-decisions.txt forbids a connection, so the draft has no rule for it.',
     fix: 'If the connection is needed, change that decision.',
   },
   'generate.allows-blocked': {

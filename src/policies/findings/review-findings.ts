@@ -153,7 +153,7 @@ export const reviewFindings = {
   'review.open-accepted': {
     severity: 'warning',
     meaning: 'A rule that names no particular peer was accepted, so default deny does not limit its traffic.',
-    fix: 'To review it again, delete its line in portolan-decisions.txt.',
+    fix: 'To review it again, delete its accept line in portolan-decisions.txt.',
   },
   'review.enforcement-would-cut': {
     severity: 'warning',

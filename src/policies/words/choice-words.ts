@@ -31,7 +31,7 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
     case 'allow-range':
       if (effect.isNetwork)
         return `Allow ${effect.admits}, on this port only. That holds when the server moves within it.`
-      return `Allow ${effect.admits}, which is more than the record shows.${wordExceptedPorts(effect.exceptPorts)}`
+      return `Allow ${effect.admits}, which is more than the recorded traffic.${wordExceptedPorts(effect.exceptPorts)}`
     case 'ask-owner': {
       const rule = effect.widerRule === null ? '' : ` through a rule for ${effect.widerRule}`
       return `Ask team ${effect.owner}. It is allowed meanwhile${rule}, and the answer is due in ${effect.days} days.`

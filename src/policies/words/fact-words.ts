@@ -25,7 +25,7 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
     case 'declared':
       return firstLines(fact.declarations, 2).map((text) => ({ label: 'Source', text }))
     case 'undeclared':
-      return [{ label: 'Source', text: 'no setting that Portolan can read names this server' }]
+      return [{ label: 'Source', text: 'no environment variable or ConfigMap that Portolan can read has its address' }]
     case 'shared-setting':
       return [note(`several workloads read this setting, and only ${joinWithLimit(fact.callers, 3)} made the call`)]
     case 'unusual':
@@ -194,7 +194,7 @@ const irregularities = {
     'the API server seems to have moved: several workloads left one address when they began to use the present one',
   stopped: 'it has stopped',
   failing: 'it mostly fails',
-  'short-record': 'the record is too short to show whether it recurs',
+  'short-record': 'the recording is too short to show whether it recurs',
 } as const
 
 const purposes = {
@@ -235,7 +235,8 @@ function wordBlocked({
     ...(policies.length === 0 ? [] : [{ label: 'Blocked', text: `by ${joinWithLimit(policies, 3)}` }]),
     {
       label: 'Before',
-      text: workedDays === 0 ? 'the record shows no success' : `it worked on ${counted(workedDays, 'day')}`,
+      text:
+        workedDays === 0 ? 'it never succeeded while Portolan recorded' : `it worked on ${counted(workedDays, 'day')}`,
     },
   ]
 }

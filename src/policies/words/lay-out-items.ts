@@ -137,7 +137,7 @@ function layOutUsual(items: readonly AnyItem[], { isWide, listsUsual }: ItemOpti
   return [{ kind: 'rows', rows: [...summarizeUsual(items), ...notes, caution].map((text) => ({ text })) }]
 }
 
-export const usualCaution = 'An intruder who was there in the first three days of the record looks usual too.'
+export const usualCaution = 'An intruder who was there in the first three recorded days looks usual too.'
 
 /** The rows without their ids. */
 export function wordUsualRows(items: readonly AnyItem[]): readonly string[] {

@@ -19,7 +19,7 @@ const answers: Readonly<Record<OtherAnswer, string>> = {
 }
 
 export function wordOtherAnswer({ cluster, answer, isDeclaredHere }: OtherClusterFact): readonly FactLine[] {
-  const contrast = answer === 'denied' && isDeclaredHere ? ', but a setting of this cluster declares it' : ''
+  const contrast = answer === 'denied' && isDeclaredHere ? ', but the manifests of this cluster have its address' : ''
   return [{ label: 'Like', text: `${cluster} ${answers[answer]}${contrast}` }]
 }
 
@@ -66,7 +66,7 @@ export function wordAccessElsewhere({ cluster, isGroup }: AccessElsewhere): { re
 export function layOutLikeAdvice([cluster]: readonly string[]): readonly Block[] {
   if (cluster === undefined) return []
   return field('', [
-    `${cluster} has been reviewed already. To get its answers as proposals, add:`,
+    `${cluster} has been reviewed already. To get the same answers as suggestions, add:`,
     shellCommand`--like ${cluster}`,
   ])
 }

@@ -68,7 +68,7 @@ export function wordChangedEntrance({ cause, lost }: EntranceChanged): LossWords
 export function wordLimitedWorkload({ policies }: WorkloadLimited): LossWords {
   return {
     facts: [
-      { label: 'Why', text: 'only a record can show the calls that no setting declares' },
+      { label: 'Why', text: 'only recorded traffic shows a call whose address is not in the manifests' },
       { label: 'Policy', text: joinWithLimit(policies, 3) },
       { label: 'Fix', text: checkAdvice },
     ],

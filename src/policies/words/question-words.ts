@@ -124,7 +124,7 @@ function titleOf({ topic, rows }: Question): string {
     case 'groups':
       return `${counted(rows.length, 'group')} of pods that more can join`
     case 'outside-servers':
-      return `${counted(clients.length, 'workload calls', 'workloads call')} ${counted(new Set(connections.map((one) => one.destination)).size, 'outside server')}`
+      return `${counted(clients.length, 'workload calls', 'workloads call')} ${counted(new Set(connections.map((one) => one.destination)).size, 'external destination')}`
     case 'entrances':
       return `${counted(rows.length, 'port')} for webhooks and for clients outside the pods`
     case 'shared-peers':
@@ -184,7 +184,7 @@ function notesOf(question: Question): readonly FactLine[] {
   )
   return question.topic === 'outside-servers' && hasNameWithoutRule
     ? [
-        note('the network plugin cannot filter by name, so a rule has addresses or the whole internet'),
+        note('the network plugin cannot filter by name, so a rule allows fixed addresses or every public address'),
         note('to give a server only its recorded addresses, decide its row separately'),
       ]
     : []
@@ -221,7 +221,7 @@ function textOf(question: Question, answer: Answer, owners: readonly string[]): 
   const rest =
     asked === rows.length
       ? ''
-      : ` The other rows are allowed for good${answer.picks.some((pick) => pick.choice.verb === 'allow' && opensInternet(pick)) ? ', with the whole internet on their port' : ''}.`
+      : ` The other rows are allowed for good${answer.picks.some((pick) => pick.choice.verb === 'allow' && opensInternet(pick)) ? ', with unrestricted egress on their port' : ''}.`
   switch (answer.kind) {
     case 'mixed':
       return `${wordSourceOfProposals(question)}: ${wordProposals(question)}.`
@@ -285,7 +285,7 @@ function wordAllowing({ topic }: Question, { picks }: Answer): string {
     return "Allow each server's network on its port, so that they keep working when it moves."
   const open = clientsOf(picks.filter(opensInternet).map(({ item }) => item))
   const wide =
-    open.length === 0 ? '' : ` ${counted(open.length, 'workload gets', 'workloads get')} the whole internet on a port.`
+    open.length === 0 ? '' : ` ${counted(open.length, 'workload gets', 'workloads get')} unrestricted egress on a port.`
   return `Allow them all, so that they keep working.${wide}`
 }
 

@@ -14,5 +14,5 @@ export function printDenyingEnds(denials: BlockedConnection['denials']): string 
 /** A record can begin after the policies were enforced, so it cannot show that a connection never worked. */
 export function printPast({ workedDays, isExpected }: BlockedConnection): string {
   if (workedDays > 0) return `It worked on ${pluralize(workedDays, 'day')}.`
-  return isExpected ? 'It is a declared dependency.' : 'The record shows no success.'
+  return isExpected ? 'It is a declared dependency.' : 'It never succeeded while Portolan recorded.'
 }

@@ -83,7 +83,7 @@ const topicHeadings: Partial<Record<Topic, string>> = {
   'new-workloads': 'New workloads',
   'each-start': 'Calls at each start',
   groups: 'Groups',
-  'outside-servers': 'Outside servers',
+  'outside-servers': 'External destinations',
   'moving-servers': movingHeading,
   entrances: 'Entrances',
   'other-connections': 'Other connections',

@@ -11,7 +11,7 @@ test.each([
     'the loss of the internet',
     egress(`${toWeb}, {ports: [{port: 443}]}`),
     egress(toWeb),
-    'can no longer call the whole internet',
+    'no longer has unrestricted egress',
   ],
 ])('without a record, %s is an item of a workload', async (_, base, head, title) => {
   const { code, items } = await changedQueue(base, head)

@@ -33,7 +33,7 @@ export function limitedWorkloadItems(change: Change, namespace: string): readonl
   return [...groupBy(limited, ({ hasInternet }) => hasInternet)].flatMap(([hasInternet, same]) => {
     const workloads = same.map(({ name }) => name).sort()
     const policies = [...new Set(same.flatMap((one) => one.policies))]
-    const loss = hasInternet ? 'can call only what its new rules list' : 'can no longer call the whole internet'
+    const loss = hasInternet ? 'can call only what its new rules list' : 'no longer has unrestricted egress'
     return riskItem<WorkloadLimited>(viewOf(change.after.lasting, namespace), {
       kind: 'unseen',
       meaning: hasInternet ? 'limited egress' : 'lost internet',
