@@ -140,7 +140,7 @@ describeLab('the review of a pull request', () => {
       spec: { containers: [{ name: 'tool', image: 'tool' }] },
     })
     write('many-apps/base/cluster/more.yaml', JSON.stringify(fluxKustomization('more', 'apps/more')))
-    const internetOf = (text: string) => /whole internet +(\d+)/.exec(text)?.[1]
+    const internetOf = (text: string) => /unrestricted egress +(\d+)/.exec(text)?.[1]
     const after = await printShop()
     expect([after.includes('not read, so'), internetOf(after)]).toEqual([false, internetOf(before)])
     expect(await print('./many-apps/base/cluster')).toContain('3 sources were not read')

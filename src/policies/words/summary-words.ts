@@ -30,7 +30,7 @@ export function exposureTable(columns: readonly (readonly [heading: string, expo
     columns: [scope, ...columns.map(([heading]) => heading)],
     rows: [
       ['Workload pairs that can connect', ...columns.map(([, { pairs }]) => printCount(pairs))],
-      ['Workloads with the whole internet', ...columns.map(([, { internetClients }]) => printCount(internetClients))],
+      ['Workloads with unrestricted egress', ...columns.map(([, { internetClients }]) => printCount(internetClients))],
     ],
   }
 }

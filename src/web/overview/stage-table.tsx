@@ -53,7 +53,7 @@ export function StageTable({
                     Outside workloads that can reach it<small>{caption}</small>
                   </th>
                   <th className="number not-narrow">
-                    Workloads with the whole internet<small>{caption}</small>
+                    Workloads with unrestricted egress<small>{caption}</small>
                   </th>
                 </tr>
               </thead>

@@ -14,7 +14,7 @@ type ExposureFiguresProps = {
 
 const figures = [
   ['pairs', 'Workload pairs that can connect'],
-  ['internetClients', 'Workloads with the whole internet'],
+  ['internetClients', 'Workloads with unrestricted egress'],
 ] as const
 
 export function ExposureFigures({ now, after, afterLabel, isPending }: ExposureFiguresProps): ReactNode {
