@@ -125,10 +125,9 @@ test('the keys alone close the company, and write the files of the same decision
   const byCommand = newDirectory()
   await runCommands(commands.map((line) => line.replace(directory, byCommand).replace('--flows -', `--flows ${flows}`)))
   expect(readTree(directory)).toEqual(readTree(byCommand))
-  const lines =
-    Object.values(readTree(directory))
-      .join('\n')
-      .match(/^(deny|wait) .*/gm) ?? []
+  const lines = Object.entries(readTree(directory)).flatMap(([name, text]) =>
+    name.endsWith('portolan-access.txt') ? (expandLines(text).match(/^(deny|wait) .*/gm) ?? []) : [],
+  )
   const stopped = lines.map((line) => line.replaceAll(/\/[A-Z]\w+\//g, '/'))
   for (const { client, server } of intruders)
     expect(stopped).toContainEqual(expect.stringContaining(`${client} → ${server}`))

@@ -1,9 +1,11 @@
 /** Where EKS and other platforms differ from the Kubernetes API, and the settings that let traffic pass the policies. */
+
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { runWords } from '../support/run-words'
+import { withoutConversion } from '../support/stored-lines'
 
 function copyCase() {
   const root = mkdtempSync(join(tmpdir(), 'portolan-platforms-'))
@@ -68,7 +70,7 @@ describe('on EKS, a peer that selects a pod on the host network', () => {
     edit('monitoring.yaml', (text) =>
       text.replaceAll('hostNetwork: true', 'hostNetwork: false').replace(/podIP: 10.0.0/g, 'podIP: 10.0.7'),
     )
-    expect((await decide('--allow', 'all', '--enforce', guarantee)).err).toBe('')
+    expect(withoutConversion((await decide('--allow', 'all', '--enforce', guarantee)).err)).toBe('')
     edit('monitoring.yaml', (text) =>
       text.replaceAll('hostNetwork: false', 'hostNetwork: true').replace(/podIP: 10.0.7/g, 'podIP: 10.0.0'),
     )

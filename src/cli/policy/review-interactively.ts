@@ -2,7 +2,7 @@
 
 import { printLabeledField } from '#base/terminal'
 import { withoutEqual } from '#base/without-equal'
-import { joinPaths } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { isAboutNewTraffic, itemsOf, type Question, usualId } from '#policies/review/questions/question'
 import { questionOfItem, withoutItems } from '#policies/review/questions/split-question'
 import type { ClusterReview } from '#policies/review/review-cluster'
@@ -45,7 +45,7 @@ export async function reviewInteractively(
 ): Promise<Interaction> {
   const rounds = given.length === 0 ? [] : [given]
   let reviews = decide(given)
-  let { paths } = reviews[0]
+  const [first] = reviews
   const asksOptional = failsOnUnused || !reviews[0].outcome.items.some(isBlocking)
   // An item that was skipped, or that its decision did not settle, is left to the printed review.
   const seen = new Set<string>()
@@ -78,9 +78,12 @@ export async function reviewInteractively(
       rounds.push(round.dialog.decisions)
       proven.push(...round.dialog.decisions.map(toSaved))
       reviews = round.reviews
-      paths = joinPaths(paths, reviews[0].paths)
     }
-    return { review: { ...reviews[0], paths }, rounds, settled: [...proven, ...saved.outdated] }
+    return {
+      review: { ...reviews[0], ...editedSince(first.given, reviews[0].workspace) },
+      rounds,
+      settled: [...proven, ...saved.outdated],
+    }
   } finally {
     await close()
   }

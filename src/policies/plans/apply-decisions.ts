@@ -15,8 +15,10 @@ import type { Item, ListedItem } from '#policies/items/item'
 import { replacesRules } from '#policies/items/join-open-rules'
 import { listItems } from '#policies/items/list-items'
 import type { Need } from '#policies/needs/need'
-import type { DecisionLine, Edited, EditedPaths } from '#policies/reconcile/edit-workspace'
-import { editDecisions, joinPaths, removeDecisions } from '#policies/reconcile/edit-workspace'
+import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
+import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
+import type { Workspace } from '#policies/store/workspace'
 import { lackingIn, rejectLostPermits } from './check-edit'
 import { type Excess, findExcess } from './check-plan'
 import { type Choices, type Chosen, type ChosenItem, chooseItems } from './choose-items'
@@ -54,8 +56,8 @@ export function applyDecisions(
   const decided = isReplacing ? withUsualRestored(before, chosen, assess) : chosen
   if (rewritten.length === 0) return decided
   // This comes last, because it moves the peers that other items point to.
-  const { workspace, paths } = rewriteExcepts(assess(decided.workspace, assessment.judged), rewritten, assess)
-  return { ...decided, workspace, paths: joinPaths(decided.paths, paths) }
+  const { workspace } = rewriteExcepts(assess(decided.workspace, assessment.judged), rewritten, assess)
+  return { ...decided, ...editedSince(assessment.workspace, workspace) }
 }
 
 /** Allows the usual connections that worked before the command, and have lost their rule. Any other becomes an item. */
@@ -69,8 +71,7 @@ function withUsualRestored(before: Listing, decided: Decided, assess: Assessor):
   })
   const restored = decideItems(after, { ...usual, routine }, assess, [])
   return {
-    workspace: restored.workspace,
-    paths: joinPaths(decided.paths, restored.paths),
+    ...editedSince(before.assessment.workspace, restored.workspace),
     taken: [...decided.taken, ...restored.taken],
     settled: decided.settled,
     leftOut: [...decided.leftOut, ...restored.leftOut],
@@ -99,8 +100,7 @@ function decideItems(before: Listing, given: Chosen, assess: Assessor, notes: re
       const stored = editDecisions(withdrawn.workspace, [...notes, ...decisionLines(before, after, effective)])
       const completed = completePatterns(before.assessment, chosen, { workspace: stored.workspace, paths }, assess)
       return {
-        workspace: completed.workspace,
-        paths: joinPaths(paths, withdrawn.paths, stored.paths, completed.paths),
+        ...editedSince(before.assessment.workspace, completed),
         taken: chosen.routine,
         settled: effective.settled,
         leftOut,
@@ -130,9 +130,9 @@ function decideItems(before: Listing, given: Chosen, assess: Assessor, notes: re
 }
 
 /** An allowed pattern has no rule of its own where a handwritten one admits it. It gets one when a decision deletes that. */
-function completePatterns(before: ClusterAssessment, chosen: Chosen, edited: Edited, assess: Assessor): Edited {
+function completePatterns(before: ClusterAssessment, chosen: Chosen, edited: Edited, assess: Assessor): Workspace {
   const hasDeleted = [...chosen.deny, ...chosen.remove].some(({ kind, parts }) => kind === 'denied' && parts.length > 0)
-  if (!hasDeleted || patternsWith(before, 'allow').length === 0) return edited
+  if (!hasDeleted || patternsWith(before, 'allow').length === 0) return edited.workspace
   return writeStoredPatterns(assess(edited.workspace, before.judged), [...edited.paths.keys()], assess)
 }
 
@@ -143,7 +143,7 @@ function printInOneLine({ effect, remedies }: Excess): string {
 
 type Tried = {
   readonly after: ClusterAssessment
-  readonly paths: EditedPaths
+  readonly paths: Edited['paths']
   readonly excess: readonly Excess[]
   /** An item that was settled is among the allowed ones if the plan removes its rule. */
   readonly effective: Chosen
@@ -159,8 +159,7 @@ function tryPlan(review: Listing, chosen: Chosen, assess: Assessor): Tried {
     chosen.deny.length + chosen.remove.length === 0 ? earlier : assess(edited.workspace, before.judged)
   const withdrawn = withdrawChosen(before, chosen)
   const denied = editDecisions(withdrawn.workspace, denialLines(before, chosen))
-  const narrowed = { workspace: denied.workspace, paths: joinPaths(withdrawn.paths, denied.paths) }
-  const reduced = assessed(narrowed, before)
+  const reduced = assessed(denied, before)
   const renewed = renewAcceptances(before, reduced, withdrawn.paths.keys())
   const between = renewed.paths.size === 0 ? reduced : assess(renewed.workspace, before.judged)
   const settled = chosen.settled.map((item) => asChosen(between, item))
@@ -187,11 +186,11 @@ function tryPlan(review: Listing, chosen: Chosen, assess: Assessor): Tried {
   ]
   const decidedNeeds = [...allowed, ...chosen.deny.flatMap(({ connections }) => connections)]
   const written = storeAllowed(between, { rules, noted, decidedNeeds })
-  const paths = joinPaths(withdrawn.paths, written.paths)
+  const namespaces = new Set([...withdrawn.paths.keys(), ...written.paths.keys()])
   const after = assess(written.workspace, before.judged)
   const byNamespace = groupBy(rules, ({ owner }) => owner.namespace)
   const removed = [...chosen.remove, ...chosen.deny].filter(({ parts, kind }) => parts.length > 0 || kind === 'denied')
-  const excess = [...paths.keys()].flatMap((namespace) =>
+  const excess = [...namespaces].flatMap((namespace) =>
     findExcess({
       before: viewOf(before, namespace),
       after: viewOf(after, namespace),
@@ -201,7 +200,8 @@ function tryPlan(review: Listing, chosen: Chosen, assess: Assessor): Tried {
     }),
   )
   const unremoved = chosen.remove.flatMap((item) => excessOfUnremoved(before, after, item))
-  return { after, paths: joinPaths(paths, denied.paths, renewed.paths), excess: [...excess, ...unremoved], effective }
+  const { paths } = editedSince(before.workspace, written.workspace)
+  return { after, paths, excess: [...excess, ...unremoved], effective }
 }
 
 /** A connection that a wider rule admits gets a line of its own, so that it outlasts that rule. */

@@ -219,7 +219,7 @@ export function missingItemError({ assessment }: Listing, verb: AnswerVerb, id: 
   if (earlier !== undefined) return conflictError(decisions, { verb, id }, earlier)
   return badRequest(
     judged.size < namespaces.size
-      ? `--${verb} ${id}: no started namespace has this item; start its namespace with --start or -n, or to undo a decision, find its id in portolan-decisions.txt or beside its rule`
+      ? `--${verb} ${id}: no started namespace has this item; start its namespace with --start or -n, or to change a decided connection, run policy allow or policy block`
       : `--${verb} ${id}: no item has this id; run the review without decisions to list them`,
   )
 }

@@ -4,8 +4,7 @@ import { invariant } from '#base/invariant'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { idOfNeed } from '#policies/decisions/ids'
 import { hasId, type Item, offersOf } from '#policies/items/item'
-import type { Edited } from '#policies/reconcile/edit-workspace'
-import { joinPaths } from '#policies/reconcile/edit-workspace'
+import type { Workspace } from '#policies/store/workspace'
 import { type ChosenGroups, chooseGroups } from './choose-groups'
 import type { Choices } from './choose-items'
 import { decideGroups, updateGroupLines } from './decide-groups'
@@ -17,7 +16,7 @@ import { decideReplacement } from './replace-workload'
 type AheadSetting = Choices & { readonly assess: Assessor; readonly shown: Shown }
 
 /** `rest` are the decisions that remain. */
-export type DecidedAhead = Edited & { readonly rest: Choices & { readonly shown: Shown } }
+export type DecidedAhead = { readonly workspace: Workspace; readonly rest: Choices & { readonly shown: Shown } }
 
 /**
  * Applies the first of these that the command has: a replacement, its groups, or its offers with patterns.
@@ -64,7 +63,6 @@ function takeGroups(
   const allow = [...(groups.others.allow ?? []), ...repaired]
   return {
     workspace: lines.workspace,
-    paths: joinPaths(written.paths, lines.paths),
     rest: { ...groups.others, allow, shown: { ids, listing: { ...shown.listing, items } } },
   }
 }
@@ -117,5 +115,5 @@ function takePatterns(
     .map(({ id }) => id)
   const others = allow.filter((word) => !offers.some((offer) => hasId(offer, word)))
   const ids = [...new Set([...others, ...[...asked, ...members].filter((id) => !deny.includes(id))])]
-  return { workspace: stated.workspace, paths: stated.paths, rest: { allow: ids, shown: setting.shown } }
+  return { workspace: stated.workspace, rest: { allow: ids, shown: setting.shown } }
 }

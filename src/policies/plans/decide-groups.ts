@@ -21,7 +21,8 @@ import type { ListedItem } from '#policies/items/item'
 import { statedGroupsOf } from '#policies/needs/group-calls'
 import { isPrediction, type Need, needTitle } from '#policies/needs/need'
 import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisionFiles, editDecisions, joinPaths, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { editDecisionFiles, editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { includesPods, isStated, type LabeledPods } from '#policies/record/pod-groups'
 import { anyNamespace } from '#policies/record/required-labels'
 import type { Decision } from '#policies/store/decisions'
@@ -58,7 +59,7 @@ export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, ass
   const noted = noteGroups(grouped, chosen, ofStated)
   const between = assess(noted.workspace, given.judged)
   const completed = allowPermits(between, permitsForNextMembers(between, stated))
-  const written = followAcceptances(grouped, { ...completed, paths: joinPaths(noted.paths, completed.paths) }, assess)
+  const written = followAcceptances(grouped, editedSince(grouped.workspace, completed.workspace), assess)
   const after = assess(written.workspace, given.judged)
   rejectBrokenGuarantees(grouped, after)
   const ofRemoved = new Set(removed.flatMap((set) => allNeedsOfGroup(given, set)).map(({ key }) => key))
@@ -66,7 +67,7 @@ export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, ass
     written.workspace,
     endedWideAcceptances(after, ({ key }) => ofRemoved.has(key)),
   )
-  return { workspace: cleared.workspace, paths: joinPaths(lines.paths, written.paths, cleared.paths) }
+  return editedSince(given.workspace, cleared.workspace)
 }
 
 /** Only the line of a group tells its rules in the files of an earlier release apart, so they are adopted before it goes. */
@@ -181,7 +182,7 @@ function editGroupLines(given: ClusterAssessment, { stated, removed }: ChosenGro
       line: printGroupLine(set, set.reason),
     })),
   )
-  return { workspace: stored.workspace, paths: joinPaths(cleared.paths, stored.paths) }
+  return editedSince(workspace, stored.workspace)
 }
 
 /** Returns the lines that keep a rule with one member of these groups. They end with the group, also without the call's flows. */
@@ -247,5 +248,5 @@ export function updateGroupLines(
       }),
     }))
   const added = editDecisions(answered.workspace, [...questions, ...ofMembers])
-  return { workspace: added.workspace, paths: joinPaths(answered.paths, added.paths) }
+  return editedSince(after.workspace, added.workspace)
 }

@@ -17,11 +17,12 @@ import { isExactPattern, opensNamespace, type Pattern, podEndsOf } from '#polici
 import { isNarrower } from '#policies/patterns/pattern-scope'
 import { problemOfServer } from '#policies/reach/check-names'
 import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisions, joinPaths } from '#policies/reconcile/edit-workspace'
+import { editDecisions } from '#policies/reconcile/edit-workspace'
 import type { Judging } from '#policies/standing/judging'
 import { printPatternLine, printQuestion } from '#policies/store/decisions-text'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
+import type { Workspace } from '#policies/store/workspace'
 import type { Choices } from './choose-items'
 import type { ChosenPatterns } from './choose-patterns'
 import { choosePatterns, whyUnwritable } from './choose-patterns'
@@ -32,7 +33,11 @@ import { deleteDenyPolicies, withChangedExceptions, writeDenyPolicies } from './
 import { withdrawPattern, writePattern, writePatternWhileClosing } from './write-pattern'
 
 /** `ids` are the other decisions, with the connections that get their own rules back. */
-export type DecidedPatterns = Edited & { readonly ids: Choices; readonly allowed: readonly StatedPattern[] }
+export type DecidedPatterns = {
+  readonly workspace: Workspace
+  readonly ids: Choices
+  readonly allowed: readonly StatedPattern[]
+}
 
 /** Applies the decisions that are patterns, if there are any. A pattern never writes a default deny. */
 export function decidePatterns(
@@ -43,10 +48,10 @@ export function decidePatterns(
   const { assess } = choices
   const { allow, deny, remove, except, enforce, unenforce, ids } = choosePatterns(given, choices)
   if (allow.length + deny.length + remove.length + unenforce.length === 0) return undefined
-  let edited: Edited = { workspace: given.workspace, paths: new Map() }
-  const current = (): ClusterAssessment => assess(edited.workspace, judged)
-  const take = ({ workspace, paths }: Edited): void => {
-    edited = { workspace, paths: joinPaths(edited.paths, paths) }
+  let { workspace } = given
+  const current = (): ClusterAssessment => assess(workspace, judged)
+  const take = (edited: Edited): void => {
+    workspace = edited.workspace
   }
   for (const pattern of unenforce) take(deleteDenyPolicies(current(), pattern))
   for (const stated of remove)
@@ -55,7 +60,7 @@ export function decidePatterns(
   const implied = impliedExceptions(current(), { allow, deny })
   take(
     editDecisions(
-      edited.workspace,
+      workspace,
       [...added, ...implied].flatMap((stated) => linesOfPattern(current(), stated)),
     ),
   )
@@ -69,16 +74,14 @@ export function decidePatterns(
     if (written.problem !== undefined)
       throw badRequest(`--allow '${stated.text}': no file was changed, because its rules would ${written.problem}`)
     take(written)
-    if (added.includes(stated)) take(editDecisions(edited.workspace, questionLines(old, stated.pattern)))
+    if (added.includes(stated)) take(editDecisions(workspace, questionLines(old, stated.pattern)))
   }
   // In the files of an earlier release, a removed pattern can have had the only rule for a narrower one.
   const affected = [...new Set(remove.flatMap(({ pattern }) => namespacesOfPattern(given, pattern)))]
-  take(
-    writeStoredPatterns(
-      current(),
-      affected.filter((name) => isHeld(before, name)),
-      assess,
-    ),
+  workspace = writeStoredPatterns(
+    current(),
+    affected.filter((name) => isHeld(before, name)),
+    assess,
   )
   const after = current()
   rejectBrokenGuarantees(before, after)
@@ -86,7 +89,7 @@ export function decidePatterns(
   const restored = remove.flatMap(({ replaces = [] }) => replaces).filter((id) => needsRuleAgain(after, id))
   const answered = waitsAnsweredBy(after, allow).filter((id) => ![ids.deny, choices.ask].flat().includes(id))
   return {
-    ...edited,
+    workspace,
     allowed: allow,
     ids: {
       ...ids,
@@ -117,16 +120,20 @@ function impliedExceptions(
 }
 
 /** Gives these namespaces the rules of the allowed patterns that they lack, as when their default deny is written. */
-export function writeStoredPatterns(given: ClusterAssessment, namespaces: readonly string[], assess: Assessor): Edited {
-  let edited: Edited = { workspace: given.workspace, paths: new Map() }
+export function writeStoredPatterns(
+  given: ClusterAssessment,
+  namespaces: readonly string[],
+  assess: Assessor,
+): Workspace {
+  let { workspace } = given
   for (const stated of namespaces.length === 0 ? [] : patternsWith(given, 'allow')) {
     const { pattern } = stated
     if (whyUnwritable(given, pattern) !== undefined || podEndsOf(pattern).some((end) => isMissing(given, end))) continue
     if (problemOfServer(given.inventory, pattern) !== undefined) continue
-    const written = writePatternWhileClosing(assess(edited.workspace, given.judged), stated, namespaces, assess)
-    if (written !== undefined) edited = { workspace: written.workspace, paths: joinPaths(edited.paths, written.paths) }
+    workspace =
+      writePatternWhileClosing(assess(workspace, given.judged), stated, namespaces, assess)?.workspace ?? workspace
   }
-  return edited
+  return workspace
 }
 
 /**

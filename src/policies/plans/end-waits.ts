@@ -5,7 +5,8 @@ import type { LineFacts } from '#policies/access/access-line'
 import { within } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisionFiles, joinPaths } from '#policies/reconcile/edit-workspace'
+import { editDecisionFiles } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { titleOfDecision } from '#policies/store/decisions'
 import { removeWaitLines } from '#policies/store/decisions-text'
 import { parseConnection } from '#policies/store/parse-subject'
@@ -51,5 +52,5 @@ export function withoutWaits(assessment: ClusterAssessment, connections: readonl
   )
   const homes = [...workspace.keys()].map((namespace) => ({ namespace }))
   const removed = editDecisionFiles(changed.workspace, homes, (text) => text && removeWaitLines(text, connections))
-  return { workspace: removed.workspace, paths: joinPaths(changed.paths, removed.paths) }
+  return editedSince(workspace, removed.workspace)
 }

@@ -4,22 +4,22 @@ import { badRequest } from '#diagnosis/context/query-error'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { rejectedPoliciesOf } from '#policies/assessment/rejected-policies'
-import { deletedFile } from '#policies/files/policy-manifest'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { isReviewFile } from '#policies/store/decisions'
+import { editedSince } from '#policies/reconcile/edited-since'
 import type { Workspace } from '#policies/store/workspace'
 import { checkRules, rejectAdmittedDenials, rejectLostPermits } from './check-edit'
 import { storeAccess } from './store-access'
 
 /** Returns the files to write. It throws unless their rules have the access of the lines, apart from hand edits. */
-export function finishWrite(given: ClusterAssessment, after: ClusterAssessment, edited: Edited): Edited {
-  const decided = [...edited.workspace].flatMap(([name, { staged }]) => (staged || edited.paths.has(name) ? name : []))
+export function finishWrite(given: ClusterAssessment, after: ClusterAssessment, workspace: Workspace): Edited {
+  const edited = editedSince(given.workspace, workspace)
+  const decided = [...workspace].flatMap(([name, { staged }]) => (staged || edited.paths.has(name) ? name : []))
   if (decided.length === 0) return edited
   const rejected = rejectedPoliciesOf(given.context)
   for (const [name, { message }] of rejectedPoliciesOf(after.context))
     if (!rejected.has(name)) throw badRequest(`no file was changed, because the edit would break ${name}: ${message}`)
   // `after` can have a default deny that is only assumed.
-  const written = { ...after, workspace: edited.workspace }
+  const written = { ...after, workspace }
   const views = decided
     .map((namespace) => viewOf(written, namespace))
     .filter(({ parsed, namespace }) => parsed.templated.length === 0 || edited.paths.has(namespace))
@@ -31,17 +31,5 @@ export function finishWrite(given: ClusterAssessment, after: ClusterAssessment, 
     rejectLostPermits(before, view)
     rejectAdmittedDenials(before, view)
   }
-  return withoutUnchanged(given.workspace, storeAccess(given.workspace, written, views, edited))
-}
-
-/** One step of a command can undo the edit of another. */
-function withoutUnchanged(given: Workspace, { workspace, paths }: Edited): Edited {
-  const isChanged = (namespace: string, path: string): boolean => {
-    const text = workspace.get(namespace)?.files.get(path)
-    return text === undefined || isReviewFile(path) || text !== (given.get(namespace)?.files.get(path) ?? deletedFile)
-  }
-  const changed = [...paths].map(
-    ([namespace, own]) => [namespace, new Set([...own].filter((path) => isChanged(namespace, path)))] as const,
-  )
-  return { workspace, paths: new Map(changed.filter(([, own]) => own.size > 0)) }
+  return editedSince(given.workspace, storeAccess(given.workspace, written, views, workspace))
 }

@@ -5,7 +5,8 @@ import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cl
 import { viewOf } from '#policies/assessment/namespace-view'
 import { openItems } from '#policies/items/codes/rule-open'
 import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisions, joinPaths, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { printDecision } from '#policies/store/decisions-text'
 
 /** An accepted rule stays accepted. The edit from `before` to `after` must add only rules that the user has chosen. */
@@ -32,7 +33,7 @@ export function renewAcceptances(
       line: printDecision({ ...accepted, verb: 'accept', reason: before.decisions.byId.get(accepted.id)?.reason }),
     })),
   )
-  return { workspace: stored.workspace, paths: joinPaths(removed.paths, stored.paths) }
+  return editedSince(after.workspace, stored.workspace)
 }
 
 /** An acceptance ends with its rule, even if it was for other peers, so that nobody can add the rule again unasked. */
@@ -56,5 +57,5 @@ export function followAcceptances(before: ClusterAssessment, edited: Edited, ass
   const after = assess(edited.workspace, before.judged)
   const renewed = renewAcceptances(before, after, edited.paths.keys())
   const ended = removeDecisions(renewed.workspace, withdrawnAcceptances(before, after, edited.paths.keys()))
-  return { workspace: ended.workspace, paths: joinPaths(edited.paths, renewed.paths, ended.paths) }
+  return editedSince(before.workspace, ended.workspace)
 }

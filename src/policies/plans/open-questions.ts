@@ -9,7 +9,8 @@ import { idOfWideAcceptance, undecidedItems } from '#policies/items/codes/connec
 import type { ListedItem } from '#policies/items/item'
 import { homeOf, isRecorded, type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import type { DecisionId, DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisionFiles, editDecisions, joinPaths } from '#policies/reconcile/edit-workspace'
+import { editDecisionFiles, editDecisions } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { noDecisions } from '#policies/store/decisions'
 import { printDecision, printQuestion, removeDecisionLines, removeQuestionLines } from '#policies/store/decisions-text'
 import type { Choices } from './choose-items'
@@ -65,7 +66,7 @@ export function updateQuestions(
       [...suspicious, ...waited].filter((need) => wanted.has(need)),
     ),
   ])
-  return { workspace: added.workspace, paths: joinPaths(removed.paths, added.paths) }
+  return editedSince(after.workspace, added.workspace)
 }
 
 /**

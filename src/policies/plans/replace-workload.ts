@@ -20,8 +20,8 @@ import {
 } from '#policies/items/replacements'
 import { namespacesOf, workloadEnd } from '#policies/needs/need'
 import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
-import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisions, joinPaths, removeDecisions } from '#policies/reconcile/edit-workspace'
+import type { DecisionLine } from '#policies/reconcile/edit-workspace'
+import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { printOwner } from '#policies/record/pod-owners'
 import type { DecidedConnection } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
@@ -31,6 +31,7 @@ import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
 import type { Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
+import type { Workspace } from '#policies/store/workspace'
 import { allowItems } from './apply-decisions'
 import { allowPermits, heldNamespacesOf } from './change-lines'
 import type { Choices } from './choose-items'
@@ -49,7 +50,7 @@ export function decideReplacement(
   given: ClusterAssessment,
   { assessment }: Listing,
   setting: ReplacingSetting,
-): (Edited & { readonly rest: Choices }) | undefined {
+): { readonly workspace: Workspace; readonly rest: Choices } | undefined {
   const { allow = [], deny = [], assess } = setting
   const replacement = possibleReplacements(assessment).find(
     (one) => [...allow, ...deny].includes(idOfReplacement(one)) && !given.decisions.byId.has(idOfReplacement(one)),
@@ -91,7 +92,7 @@ export function decideReplacement(
   ])
   const renamed = assess(stored.workspace, judged)
   const stated = writeStoredPatterns(renamed, [...judged], assess)
-  const between = assess(stated.workspace, judged)
+  const between = assess(stated, judged)
   const inherited = allowPermits(between, inheritedPermits(between, replacement))
   const taken = followAcceptances(between, inherited, assess)
   // The record also has the calls that only other rules have admitted.
@@ -104,7 +105,6 @@ export function decideReplacement(
   rejectBrokenGuarantees(renamed, assess(written.workspace, judged))
   return {
     workspace: written.workspace,
-    paths: joinPaths(removed.paths, stored.paths, stated.paths, taken.paths, written.paths),
     rest,
   }
 }

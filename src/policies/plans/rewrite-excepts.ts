@@ -4,7 +4,7 @@ import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cl
 import { viewOf } from '#policies/assessment/namespace-view'
 import { sharedExceptItems } from '#policies/items/codes/rule-except'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { joinPaths } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { changeLines } from './change-lines'
 import { renewAcceptances } from './follow-acceptances'
 
@@ -19,5 +19,5 @@ export function rewriteExcepts(before: ClusterAssessment, ids: readonly string[]
     return parts.length === 0 ? undefined : { parts: parts.map((part) => ({ ...part, except: [] })) }
   })
   const stored = renewAcceptances(before, assess(edited.workspace, before.judged), edited.paths.keys())
-  return { workspace: stored.workspace, paths: joinPaths(edited.paths, stored.paths) }
+  return editedSince(before.workspace, stored.workspace)
 }

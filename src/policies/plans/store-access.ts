@@ -11,14 +11,11 @@ import { linesWithId } from '#policies/decisions/stored-ends'
 import type { PodsEnd } from '#policies/patterns/pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { isNarrower } from '#policies/patterns/pattern-scope'
-import type { Edited } from '#policies/reconcile/edit-workspace'
-import { joinPaths } from '#policies/reconcile/edit-workspace'
 import { namespaceLineOf } from '#policies/reconcile/namespace-state'
 import type { StoredNamespace, StoreSetting } from '#policies/reconcile/store-lines'
 import { storeLines } from '#policies/reconcile/store-lines'
 import type { StoredFile } from '#policies/store/decision-store'
 import { homeFileOf, parseAccessOf, parseTextOf } from '#policies/store/decision-store'
-import { accessPathOf } from '#policies/store/decisions'
 import type { Workspace } from '#policies/store/workspace'
 import { accessFileOf, rememberedDirections, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { platformLineOf, workloadFinderOf } from './describe-cluster'
@@ -31,14 +28,12 @@ export function storeAccess(
   given: Workspace,
   assessment: ClusterAssessment,
   views: readonly Assessed[],
-  edited: Edited,
+  workspace: Workspace,
   when: 'always' | 'with-lines' = 'with-lines',
-): Edited {
-  const { workspace } = edited
+): Workspace {
   const homes = groupBy(views, (view) => (accessFileOf(workspace, view.namespace) ?? homeFileOf(view.input)).path)
   const setting = storeSettingOf(assessment)
   const files: StoredFile[] = []
-  const paths = new Map<string, ReadonlySet<string>>()
   for (const [path, { file, isOwn }] of storeOf(workspace)) {
     const sharing = homes.get(path) ?? []
     const namespaces = sharing.map(storedNamespaceOf)
@@ -52,17 +47,10 @@ export function storeAccess(
       continue
     const [first] = sharing
     const stored = storeLines(file, namespaces, { ...setting, platform: first && platformLineOf(first) })
-    const changed = [
-      ...(stored.text === file.text ? [] : [path]),
-      ...(stored.access === file.access ? [] : [accessPathOf(path)]),
-    ]
-    if (changed.length > 0) files.push(stored)
-    const editors = [...edited.paths].flatMap(([namespace, own]) => (own.has(path) ? namespace : []))
-    for (const namespace of changed.length === 0 ? [] : [...sharing.map((view) => view.namespace), ...editors])
-      paths.set(namespace, new Set([...(paths.get(namespace) ?? []), ...changed]))
+    if (stored.text !== file.text || stored.access !== file.access) files.push(stored)
   }
   const finished = new Map([...workspace].map(([name, input]) => [name, { ...input, staged: undefined }]))
-  return { workspace: withStoredFiles(finished, files), paths: joinPaths(edited.paths, paths) }
+  return withStoredFiles(finished, files)
 }
 
 function isEmpty({ lines, line }: StoredNamespace): boolean {

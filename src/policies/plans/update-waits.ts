@@ -14,7 +14,8 @@ import { canWait, hasId, type Item, type ListedItem, offersOf } from '#policies/
 import { setsOfItem } from '#policies/items/sets-of-item'
 import { isPrediction, type Need, namespacesOf } from '#policies/needs/need'
 import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisionFiles, editDecisions, joinPaths } from '#policies/reconcile/edit-workspace'
+import { editDecisionFiles, editDecisions } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { titleOfDecision } from '#policies/store/decisions'
 import { printDecision, printWait, removeDecisionLines } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
@@ -64,15 +65,14 @@ export function updateWaits(before: Listing, after: ClusterAssessment, choices: 
     ...confirmationLines(before, choices),
     ...denialsOfSilentWaits(before, choices),
   ])
-  const paths = joinPaths(answered.paths, ended.paths, added.paths)
-  if (ask.length === 0) return { workspace: added.workspace, paths }
+  if (ask.length === 0) return editedSince(after.workspace, added.workspace)
   const namespaces = ask
     .flatMap((id) => askedItem(before, id).connections.flatMap(namespacesOf))
     .filter((name) => isHeld(after, name))
   const marked = changeLines(assess(added.workspace, after.judged), namespaces, (view, own) => ({
     lines: withWaits(view, own),
   }))
-  return { workspace: marked.workspace, paths: joinPaths(paths, marked.paths) }
+  return editedSince(after.workspace, marked.workspace)
 }
 
 /** Stores each answer in the lines of its connection. That outranks its `wait` lines, wherever they remain. */
@@ -185,7 +185,7 @@ function endWaits(before: Listing, after: ClusterAssessment, choices: Choices): 
   const ended = withoutWaits(after, answered)
   const homes = acceptances.length === 0 ? [] : [...workspace.keys()].map((namespace) => ({ namespace }))
   const removed = editDecisionFiles(ended.workspace, homes, (text) => text && removeDecisionLines(text, acceptances))
-  return { workspace: removed.workspace, paths: joinPaths(ended.paths, removed.paths) }
+  return editedSince(after.workspace, removed.workspace)
 }
 
 /**

@@ -15,7 +15,8 @@ import { idsOfAccess } from '#policies/decisions/ids'
 import { linesOfWait, linesWithId } from '#policies/decisions/stored-ends'
 import { presentTimeOf, waitOf } from '#policies/decisions/waits'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisions, joinPaths } from '#policies/reconcile/edit-workspace'
+import { editDecisions } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import type { Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { printDecision } from '#policies/store/decisions-text'
@@ -91,7 +92,7 @@ export function withdrawByLine(
   const ended =
     answered.length === 0 ? withdrawn : withoutWaits(choices.assess(withdrawn.workspace, assessment.judged), answered)
   const stored = editDecisions(ended.workspace, decisions)
-  return { workspace: stored.workspace, paths: joinPaths(withdrawn.paths, ended.paths, stored.paths) }
+  return editedSince(assessment.workspace, stored.workspace)
 }
 
 /** Returns the `wait` lines inside the sets of these lines. A denial spares no wait. */

@@ -16,7 +16,8 @@ import { type OpenRulesView, openItems } from '#policies/items/codes/rule-open'
 import type { Acceptance, Item } from '#policies/items/item'
 import { accessOfBaseline } from '#policies/items/pattern-access'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisions, joinPaths, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { anyNamespace } from '#policies/record/required-labels'
 import type { PeerRule } from '#policies/rules/peer-rules'
 import { rulePeerOfOwner } from '#policies/rules/peer-rules'
@@ -86,7 +87,7 @@ export function writeOffers(
     line: printDecision({ ...rest, verb: 'accept' }),
   }))
   const stored = editDecisions(edited.workspace, lines)
-  return { workspace: stored.workspace, paths: joinPaths(edited.paths, stored.paths) }
+  return editedSince(before.workspace, stored.workspace)
 }
 
 /** Undoes baselines. The connections that depended on them, and that nobody has allowed, become items again. */
@@ -94,8 +95,8 @@ export function withdrawBaselines(given: ClusterAssessment, baselines: readonly 
   const ids = baselines.map(idOfBaseline)
   const edited = followAcceptances(given, withdrawIds(given, ids), assess)
   const lines = heldNamespacesOf(given).flatMap((namespace) => ids.map((id) => ({ namespace, id })))
-  const { workspace, paths } = removeDecisions(edited.workspace, lines)
-  return { workspace, paths: joinPaths(edited.paths, paths) }
+  const { workspace } = removeDecisions(edited.workspace, lines)
+  return editedSince(given.workspace, workspace)
 }
 
 /** `assessment` lacks the rules of all decisions, so only a handwritten baseline makes a rule needless. */

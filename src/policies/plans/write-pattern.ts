@@ -24,7 +24,8 @@ import { isPods, type Pattern, printPattern } from '#policies/patterns/pattern'
 import { joinRanges } from '#policies/patterns/port-sets'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
 import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisions, joinPaths, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { noDecisions } from '#policies/store/decisions'
 import { printDecision } from '#policies/store/decisions-text'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
@@ -79,8 +80,8 @@ export function writePatternWhileClosing(
   if (findUnchosen(before, after, written) !== undefined) return undefined
   const accepted = withAcceptances(before, after, written, stated)
   const replaced = [...written.paths.keys()].flatMap((namespace) => endedAcceptances(before, after, namespace))
-  const { workspace, paths } = removeDecisions(accepted.workspace, replaced)
-  return { workspace, paths: joinPaths(accepted.paths, paths) }
+  const { workspace } = removeDecisions(accepted.workspace, replaced)
+  return editedSince(before.workspace, workspace)
 }
 
 /** Undoes an allowed pattern: removes its lines, and the acceptances of its rules. */
@@ -92,7 +93,7 @@ export function withdrawPattern(before: ClusterAssessment, stated: StatedPattern
   const exceptions =
     stated.verb === 'allow' ? patternsWith(before, 'except').filter(({ text }) => text === stated.text) : []
   const lines = [stated, ...exceptions].flatMap(({ id }) => inEveryFile(before, id))
-  const { workspace, paths } = removeDecisions(narrowed.workspace, [
+  const { workspace } = removeDecisions(narrowed.workspace, [
     ...lines,
     ...ended,
     ...endedWideAcceptances(between, (need) => overlapsNeed(between, stated.pattern, need)),
@@ -102,7 +103,7 @@ export function withdrawPattern(before: ClusterAssessment, stated: StatedPattern
     throw badRequest(
       `no file was changed, because this review does not edit ${left.places.join(' and ')}; review with -A, or delete that line first`,
     )
-  return { workspace, paths: joinPaths(narrowed.paths, paths) }
+  return editedSince(before.workspace, workspace)
 }
 
 /** Returns the acceptances of the wide rules that an edit has removed from a namespace. */
@@ -228,5 +229,5 @@ function withAcceptances(
   })
   const covered = removeDecisions(written.workspace, withdrawnAcceptances(before, after, written.paths.keys()))
   const stored = editDecisions(covered.workspace, lines)
-  return { workspace: stored.workspace, paths: joinPaths(written.paths, covered.paths, stored.paths) }
+  return editedSince(before.workspace, stored.workspace)
 }

@@ -1,31 +1,24 @@
 /** Applies the edits of several namespaces to their files, some of which they can share. */
 
-import { printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
-import { refOf } from '#objects/model/meta'
-import type { EditablePolicy } from '#policies/access/access-of'
 import type { PolicyFiles } from '#policies/files/parse-policies'
-import { deletedFile, isKustomization } from '#policies/files/policy-manifest'
 import { removeStatedLines } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
 import { homeFileOf, parseAccessOf, rootFileOf, storedTextAt, withDecisionsText } from '#policies/store/decision-store'
 import { accessPathOf, isReviewFile } from '#policies/store/decisions'
 import { addDecisionLines, removeDecisionLines } from '#policies/store/decisions-text'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
-import { accessFileOf, parseInput, policiesInFiles, storeOf, withStoredFiles } from '#policies/store/workspace'
+import { withStoredFiles } from '#policies/store/workspace'
 import type { Edits } from './edit-policy'
 import { listInKustomization } from './list-in-kustomization'
 import type { PolicyFolder } from './target'
 import { folderOf } from './target'
 
-/** The files that were edited for each namespace. A policy has its key in `files`, and a text file has its path. */
-export type EditedPaths = ReadonlyMap<string, ReadonlySet<string>>
-
-export type Edited = { readonly workspace: Workspace; readonly paths: EditedPaths }
+/** `paths` has the edited files of each namespace. A policy has its key in `files`, and a text file has its path. */
+export type Edited = { readonly workspace: Workspace; readonly paths: ReadonlyMap<string, ReadonlySet<string>> }
 
 export function editPolicies(
   workspace: Workspace,
@@ -125,13 +118,6 @@ function editStoredFiles<Change extends DecisionsHome>(
   return { workspace: withStoredFiles(workspace, [...files.values()]), paths }
 }
 
-export function joinPaths(...all: readonly EditedPaths[]): EditedPaths {
-  const joined = new Map<string, ReadonlySet<string>>()
-  for (const [namespace, paths] of all.flatMap((one) => [...one]))
-    joined.set(namespace, new Set([...(joined.get(namespace) ?? []), ...paths]))
-  return joined
-}
-
 /** The new text of each file that was edited for a namespace. */
 export function changedFilesOf({ workspace, paths }: Edited, namespace: string): PolicyFiles {
   const input = workspace.get(namespace)
@@ -151,41 +137,4 @@ export function rejectTemplates({ parsed: { templated }, files }: PolicyFolder, 
   throw badRequest(
     `${joinWithLimit(templated)} is a template, so no file was changed; add these rules to it:\n${rules.trimEnd()}`,
   )
-}
-
-/** Returns the files that differ between two versions of a workspace. */
-export function editedSince(given: Workspace, workspace: Workspace): Edited {
-  const paths = new Map<string, Set<string>>()
-  const add = (namespace: string, path: string): void =>
-    void getOrAdd(paths, namespace, () => new Set<string>()).add(path)
-  const changedKeysOf = memoize((files: PolicyFiles) =>
-    memoize((old: PolicyFiles) => [...files.keys()].filter((key) => files.get(key) !== (old.get(key) ?? deletedFile))),
-  )
-  for (const [namespace, input] of workspace) {
-    const old = given.get(namespace)
-    if (old === undefined || old.files === input.files) continue
-    const fileOf = ({ meta }: EditablePolicy, own: NamespaceInput): string | undefined =>
-      parseInput(namespace, own).manifests.get(printRef(refOf(meta)))?.origin.file
-    const own = new Set([
-      ...policiesInFiles(given, namespace).map((policy) => fileOf(policy, old)),
-      ...policiesInFiles(workspace, namespace).map((policy) => fileOf(policy, input)),
-    ])
-    const changed = changedKeysOf(input.files)(old.files)
-    if (changed.some((key) => own.has(key)))
-      for (const key of changed) if (own.has(key) || isKustomization(key)) add(namespace, key)
-  }
-  for (const [path, { file }] of storeOf(workspace)) {
-    const old = storeOf(given).get(path)?.file
-    const changed = [
-      ...(file.text === old?.text ? [] : [path]),
-      ...(file.access === old?.access ? [] : [accessPathOf(path)]),
-    ]
-    if (changed.length === 0) continue
-    const readers = [...workspace].filter(([, input]) => input.store.has(path)).map(([namespace]) => namespace)
-    const homes = readers.filter((namespace) => accessFileOf(workspace, namespace)?.path === path)
-    const edited = homes.filter((namespace) => paths.has(namespace))
-    for (const namespace of edited.length > 0 ? edited : [...homes, ...readers].slice(0, 1))
-      for (const one of changed) add(namespace, one)
-  }
-  return { workspace, paths }
 }

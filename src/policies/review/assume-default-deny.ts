@@ -6,12 +6,14 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
 import { changeLines } from '#policies/plans/change-lines'
 import { permitsForDns, rejectUnchosen } from '#policies/plans/draft-permits'
-import type { Edited } from '#policies/reconcile/edit-workspace'
 import { factsOfDns } from '#policies/store/platform'
+import type { Workspace } from '#policies/store/workspace'
 import { rememberedDirections } from '#policies/store/workspace'
 
 /** `closed` has the directions that the review closes in each namespace, and `assumed` those whose default deny the files lack. */
-export type Closing = Edited & Readonly<Record<'closed' | 'assumed', ReadonlyMap<string, readonly Direction[]>>>
+export type Closing = { readonly workspace: Workspace } & Readonly<
+  Record<'closed' | 'assumed', ReadonlyMap<string, readonly Direction[]>>
+>
 
 export function assumeDefaultDeny(
   given: ClusterAssessment,
@@ -37,5 +39,5 @@ export function assumeDefaultDeny(
     rejectUnchosen(given, allowed, [])
     return { closes: missing, allowed }
   })
-  return { ...edited, closed, assumed }
+  return { workspace: edited.workspace, closed, assumed }
 }

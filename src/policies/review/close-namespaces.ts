@@ -24,18 +24,16 @@ import { applyDecisions, type Decided } from '#policies/plans/apply-decisions'
 import { checkDenyPolicies } from '#policies/plans/check-deny-policies'
 import { type Choices, chooseItems, reasonsOf } from '#policies/plans/choose-items'
 import { decideAhead } from '#policies/plans/decide-ahead'
-import { updateGroupLines } from '#policies/plans/decide-groups'
 import { type DecidedPatterns, decidePatterns, writeStoredPatterns } from '#policies/plans/decide-patterns'
 import { expandTested } from '#policies/plans/expand-tested'
 import { findDecidedItem, findOpenItem, type Listing, needOfId, only } from '#policies/plans/find-item'
 import { finishWrite } from '#policies/plans/finish-write'
 import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
-import { updateQuestions } from '#policies/plans/open-questions'
 import { withTriedChoices } from '#policies/plans/try-choices'
-import { askedItem, updateWaits } from '#policies/plans/update-waits'
+import { askedItem } from '#policies/plans/update-waits'
 import { type BaselineOffer, withdrawBaselines, writeOffers } from '#policies/plans/write-baselines'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { joinPaths } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import type { NeedVerdict, Obstacle } from '#policies/standing/judge-need'
 import type { StatedGroup } from '#policies/store/decisions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
@@ -43,6 +41,7 @@ import type { Workspace } from '#policies/store/workspace'
 import { assumeDefaultDeny, type Closing } from './assume-default-deny'
 import { withDatedAcceptances } from './date-acceptances'
 import { refutedItems, rejectNewCounterexamples, withCounterexamples } from './final-items'
+import { updateOpenLines } from './update-open-lines'
 
 export type ReviewOptions = TeamOptions & {
   readonly direction?: Direction | undefined
@@ -92,36 +91,34 @@ type ClosingSetting = ReviewOptions &
   Pick<Listing, 'shown'> & {
     readonly assess: Assessor
     readonly namespace?: string | undefined
-    /** Set once the command has stored a group, or the patterns of an offer. */
-    readonly hasDecidedAhead?: true
   }
 
+/** Runs the stages of a write in their order. ARCHITECTURE.md lists them. */
 export function closeNamespaces(
   given: ClusterAssessment,
   judged: ReadonlySet<string>,
   options: ClosingSetting,
 ): Outcome {
-  if (options.allow?.includes(testedId)) {
-    const { items } = decide(given, judged, { assess: options.assess, direction: options.direction })
-    const { choices, tested } = expandTested(items, options)
-    return { ...closeNamespaces(given, judged, { ...options, ...choices }), tested }
-  }
-  // The steps below take ids out of the choices, which must not move a reason to `usual`.
-  const setting = { ...options, reason: undefined, reasons: reasonsOf(options) }
+  const { assess, direction } = options
+  const { choices, tested } = options.allow?.includes(testedId)
+    ? expandTested(listUndecided(given, judged, { assess, direction }).before.items, options)
+    : { choices: {}, tested: undefined }
+  // The stages take ids out of the choices, which must not move a reason to `usual`.
+  const setting = { ...options, ...choices, reason: undefined, reasons: reasonsOf({ ...options, ...choices }) }
   const stated = decidePatterns(given, judged, setting)
-  const outcome =
+  const withPatterns: WriteStage =
     stated === undefined
-      ? decideIds(given, judged, setting)
-      : decideIds(setting.assess(stated.workspace, judged), judged, {
-          ...setting,
-          ...stated.ids,
-          shown: shownBefore(given, judged, setting, stated),
-        })
+      ? { given, setting }
+      : {
+          given: assess(stated.workspace, judged),
+          setting: { ...setting, ...stated.ids, shown: shownBefore(given, judged, setting, stated) },
+        }
+  const outcome = decideListed(decideEachAhead(withoutBaselines(withPatterns, judged), judged), judged)
   const { assessment, items, edited, repeatable = [] } = outcome
   const ofPatterns = patternsInScope(assessment, setting.namespace).flatMap((one) =>
     patternItems(assessment, one, statesOfReview(assessment)),
   )
-  const paths = joinPaths(stated?.paths ?? new Map(), edited.paths)
+  const { paths } = editedSince(given.workspace, edited.workspace)
   if (paths.size > 0) checkDenyPolicies(given, assessment, setting.namespace)
   if (paths.size > 0) rejectNewCounterexamples(given, assessment)
   return {
@@ -134,7 +131,8 @@ export function closeNamespaces(
     ],
     allowedNow: stated?.allowed ?? [],
     groupedNow: assessment.decisions.groups.filter(({ id }) => !given.decisions.groups.some((old) => old.id === id)),
-    edited: withDatedAcceptances(given, finishWrite(given, assessment, { ...edited, paths })),
+    edited: withDatedAcceptances(given, finishWrite(given, assessment, edited.workspace)),
+    ...(tested && { tested }),
     // A withdrawn pattern gives connections their rules back, which is no news for another cluster.
     repeatable: stated?.ids.allow?.some((id) => !setting.allow?.includes(id)) ? [] : repeatable,
   }
@@ -150,64 +148,93 @@ function shownBefore(
   const ofGroups = (ids.allow ?? []).filter((id) => id !== 'usual' && id !== 'all' && needOfId(given, id) === undefined)
   const removesPattern = ids.remove?.length !== setting.remove?.length
   if ((allowed.length === 0 && !removesPattern) || ofGroups.length === 0) return undefined
-  const listing = decide(given, judged, { assess: setting.assess, direction: setting.direction })
+  const { before: listing } = listUndecided(given, judged, setting)
   return { listing, ids: new Set([...ofGroups, ...(setting.ask ?? [])]) }
 }
 
-function decideIds(given: ClusterAssessment, judged: ReadonlySet<string>, setting: ClosingSetting): Outcome {
+/** The files that a stage starts from, and the choices that remain for it. */
+type WriteStage = { readonly given: ClusterAssessment; readonly setting: ClosingSetting }
+
+/** `before` is the review of the files with the default denies of `closing`. */
+type Undecided = { readonly closing: Closing; readonly before: Outcome }
+
+/** `shown` has the review whose ids the user gave, and is unset if there is nothing to decide. */
+type Listed = WriteStage & Undecided & { readonly shown: Listing['shown']; readonly isFirst: boolean }
+
+function withoutBaselines({ given, setting }: WriteStage, judged: ReadonlySet<string>): WriteStage {
   const { deny = [], remove = [] } = setting
   const withdrawn = takenBaselines(given).filter((one) => [...deny, ...remove].includes(idOfBaseline(one)))
-  if (withdrawn.length === 0) return decide(given, judged, setting)
+  if (withdrawn.length === 0) return { given, setting }
   if (given.namespaces.size === 1)
     throw badRequest('a baseline has rules in every namespace, so undo it with -A instead of -n')
-  const { workspace, paths } = withdrawBaselines(given, withdrawn, setting.assess)
+  const { workspace } = withdrawBaselines(given, withdrawn, setting.assess)
   const others = remove.filter((id) => !withdrawn.map(idOfBaseline).includes(id))
-  const outcome = decide(setting.assess(workspace, judged), judged, { ...setting, remove: others })
-  return { ...outcome, edited: { ...outcome.edited, paths: joinPaths(paths, outcome.edited.paths) } }
+  return { given: setting.assess(workspace, judged), setting: { ...setting, remove: others } }
 }
 
-function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: ClosingSetting): Outcome {
+/** Assumes the default denies, gives them the stored baselines and patterns, and lists the items. */
+function listUndecided(given: ClusterAssessment, judged: ReadonlySet<string>, setting: ClosingSetting): Undecided {
   const { assess, direction } = setting
-  const withOffers = (earlier: Closing, offers: readonly BaselineOffer[], namespaces: readonly string[]): Closing => {
-    if (offers.length === 0 || namespaces.length === 0) return earlier
-    const { workspace, paths } = writeOffers(assess(earlier.workspace, judged), offers, namespaces, setting)
-    return { ...earlier, workspace, paths: joinPaths(earlier.paths, paths) }
-  }
   const denying = assumeDefaultDeny(given, [...judged], direction)
-  let closing = withOffers(denying, takenBaselines(given), [...denying.assumed.keys()])
-  if (given.decisions.patterns.length > 0) {
-    const stated = writeStoredPatterns(assess(closing.workspace, judged), [...denying.assumed.keys()], assess)
-    closing = { ...closing, workspace: stated.workspace, paths: joinPaths(closing.paths, stated.paths) }
+  const closed = [...denying.assumed.keys()]
+  const offered = withOffers(denying, { offers: takenBaselines(given), namespaces: closed }, judged, setting)
+  const closing =
+    given.decisions.patterns.length === 0
+      ? offered
+      : { ...offered, workspace: writeStoredPatterns(assess(offered.workspace, judged), closed, assess) }
+  return { closing, before: tried(undecided(assess(closing.workspace, judged), closing, given.workspace), assess) }
+}
+
+function withOffers(
+  closing: Closing,
+  { offers, namespaces }: { readonly offers: readonly BaselineOffer[]; readonly namespaces: readonly string[] },
+  judged: ReadonlySet<string>,
+  setting: ClosingSetting,
+): Closing {
+  if (offers.length === 0 || namespaces.length === 0) return closing
+  return {
+    ...closing,
+    workspace: writeOffers(setting.assess(closing.workspace, judged), offers, namespaces, setting).workspace,
   }
-  const tried = (outcome: Outcome): Outcome => ({
-    ...outcome,
-    items: withTriedChoices(outcome.assessment, outcome.items, assess),
-  })
-  let before = tried(undecided(assess(closing.workspace, judged), closing, given.workspace))
-  if (!choiceVerbs.some((verb) => setting[verb]?.length)) return before
-  const seen = setting.shown ?? { listing: before, ids: new Set(choiceVerbs.flatMap((verb) => setting[verb] ?? [])) }
-  before = { ...before, shown: setting.shown }
-  for (const id of setting.ask ?? []) askedItem(before, id)
-  const ahead = decideAhead(given, before, { ...setting, shown: seen })
-  if (ahead !== undefined) {
-    const outcome = decide(assess(ahead.workspace, judged), judged, {
-      ...setting,
-      ...ahead.rest,
-      hasDecidedAhead: true,
-    })
-    return { ...outcome, edited: { ...outcome.edited, paths: joinPaths(ahead.paths, outcome.edited.paths) } }
+}
+
+function tried(outcome: Outcome, assess: Assessor): Outcome {
+  return { ...outcome, items: withTriedChoices(outcome.assessment, outcome.items, assess) }
+}
+
+/** Takes the choices that change the rules of the others, one kind at a time, and lists the items again after each. */
+function decideEachAhead(first: WriteStage, judged: ReadonlySet<string>): Listed {
+  for (let stage = first; ; ) {
+    const { given, setting } = stage
+    const { closing, before: listed } = listUndecided(given, judged, setting)
+    const ids = new Set(choiceVerbs.flatMap((verb) => setting[verb] ?? []))
+    const common = { ...stage, closing, isFirst: stage === first }
+    if (ids.size === 0) return { ...common, before: listed, shown: undefined }
+    const shown = setting.shown ?? { listing: listed, ids }
+    const before = { ...listed, shown: setting.shown }
+    for (const id of setting.ask ?? []) askedItem(before, id)
+    const ahead = decideAhead(given, before, { ...setting, shown })
+    if (ahead === undefined) return { ...common, before, shown }
+    stage = { given: setting.assess(ahead.workspace, judged), setting: { ...setting, ...ahead.rest } }
   }
-  if (isRepair(before, setting)) return repair(given, closing, judged, { ...setting, shown: seen })
+}
+
+/** Applies the choices about the listed items. */
+function decideListed(listed: Listed, judged: ReadonlySet<string>): Outcome {
+  const { given, setting, shown: seen, isFirst } = listed
+  const { assess, direction } = setting
+  let { closing, before } = listed
+  if (seen === undefined) return before
+  // A group or a pattern has changed the items, so their ids say nothing about another cluster.
+  const repeatableIn = (review: Listing): readonly string[] => (isFirst ? repeatableOf(review, setting) : [])
+  if (isRepair(before, setting)) return repair(given, closing, judged, { ...setting, shown: seen, repeatableIn })
   const shown = before
   // A baseline comes first, so that `usual` does not take the calls that it admits.
   const offered = chooseItems(before, setting).allow.filter(({ offer }) => offer !== undefined)
   if (offered.length > 0) {
-    closing = withOffers(
-      closing,
-      offered.flatMap(({ offer }) => offer ?? []),
-      [...judged],
-    )
-    before = { ...tried(undecided(assess(closing.workspace, judged), closing, given.workspace)), shown: seen }
+    const offers = offered.flatMap(({ offer }) => offer ?? [])
+    closing = withOffers(closing, { offers, namespaces: [...judged] }, judged, setting)
+    before = { ...tried(undecided(assess(closing.workspace, judged), closing, given.workspace), assess), shown: seen }
   }
   const allow = setting.allow?.filter((id) => !offered.some((item) => item.id === id))
   const notes =
@@ -215,44 +242,27 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
       ? []
       : [...judged].map((namespace) => ({ namespace, line: `direction ${namespace} ${direction}` }))
   const { taken, settled, leftOut, ...decided } = applyDecisions(before, { ...setting, allow }, assess, notes)
-  const { workspace, paths } = updateOpenLines(shown, assess(decided.workspace, judged), setting, taken)
+  const workspace = updateOpenLines(shown, assess(decided.workspace, judged), setting, taken)
   // The default deny of a template is written by hand.
   const isWritten = (namespace: string): boolean => viewOf(given, namespace).parsed.templated.length === 0
   const assumed = new Map([...closing.assumed].filter(([namespace]) => !isWritten(namespace)))
-  const written = new Map([...closing.paths].filter(([namespace]) => isWritten(namespace)))
   const after = undecided(assess(workspace, judged), { ...closing, assumed }, workspace)
   rejectBrokenGuarantees(shown.assessment, after.assessment)
   return {
-    ...tried(after),
+    ...tried(after, assess),
     taken,
     settled,
     leftOut,
-    repeatable: repeatableOf(shown, setting),
-    edited: { workspace, paths: joinPaths(written, decided.paths, paths) },
+    repeatable: repeatableIn(shown),
+    edited: editedSince(given.workspace, workspace),
   }
-}
-
-/** Updates the lines of the connections that work without a decision: those that wait, those behind a wider rule, and those of groups. */
-function updateOpenLines(
-  before: Listing,
-  after: ClusterAssessment,
-  setting: ClosingSetting,
-  taken: readonly ListedItem[],
-): Edited {
-  const waits = updateWaits(before, after, setting, setting.assess)
-  const between =
-    waits.paths.size === 0 ? { ...after, workspace: waits.workspace } : setting.assess(waits.workspace, after.judged)
-  const questions = updateQuestions(before, between, setting, taken)
-  const { workspace, paths } = updateGroupLines(before, { ...between, workspace: questions.workspace }, setting, taken)
-  return { workspace, paths: joinPaths(waits.paths, questions.paths, paths) }
 }
 
 /**
  * Returns the patterns that repeat the allowed connections in another cluster.
  * A setting declares its connection in every cluster, so only the others need a pattern there.
  */
-function repeatableOf(review: Listing, { allow = [], ask = [], hasDecidedAhead }: ClosingSetting): readonly string[] {
-  if (hasDecidedAhead) return []
+function repeatableOf(review: Listing, { allow = [], ask = [] }: Choices): readonly string[] {
   const patterns = allow
     .filter((id) => !ask.includes(id))
     .flatMap((id) => (id === 'all' || id === 'usual' ? [] : (findOpenItem(review, id) ?? [])))
@@ -279,7 +289,7 @@ function repair(
   given: Pick<ClusterAssessment, 'workspace'>,
   closing: Closing,
   started: ReadonlySet<string>,
-  setting: ClosingSetting,
+  setting: ClosingSetting & { readonly repeatableIn: (review: Listing) => readonly string[] },
 ): Outcome {
   const judged = new Set([...started].filter((namespace) => !closing.assumed.has(namespace)))
   const before = {
@@ -287,7 +297,7 @@ function repair(
     shown: setting.shown,
   }
   const decided = applyDecisions(before, setting, setting.assess, [])
-  const { workspace, paths } = updateOpenLines(before, setting.assess(decided.workspace, judged), setting, [])
+  const workspace = updateOpenLines(before, setting.assess(decided.workspace, judged), setting, [])
   const after = undecided(setting.assess(workspace, judged), closing, workspace)
   rejectBrokenGuarantees(before.assessment, after.assessment)
   return {
@@ -295,8 +305,8 @@ function repair(
     items: withTriedChoices(after.assessment, after.items, setting.assess).map((item) =>
       closing.assumed.has(item.namespace) ? withoutDnsDenial(item) : item,
     ),
-    repeatable: repeatableOf(before, setting),
-    edited: { workspace, paths: joinPaths(decided.paths, paths) },
+    repeatable: setting.repeatableIn(before),
+    edited: editedSince(given.workspace, workspace),
     isRepair: true,
   }
 }

@@ -36,7 +36,6 @@ import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
 import { withTriedChoices } from '#policies/plans/try-choices'
 import { updateWaits } from '#policies/plans/update-waits'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { joinPaths } from '#policies/reconcile/edit-workspace'
 import type { Outcome } from './close-namespaces'
 
 type UnrecordedSetting = Choices & { readonly assess: Assessor; readonly namespace?: string | undefined }
@@ -52,7 +51,7 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
   const ids = { ...setting, ...stated?.ids }
   rejectChoicesForRecord(ids)
   const hasIds = choiceVerbs.some((verb) => ids[verb]?.length)
-  const { workspace, paths } = hasIds ? decideUnrecorded(before, ids, assess) : before.edited
+  const { workspace } = hasIds ? decideUnrecorded(before, ids, assess) : before.edited
   const after = hasIds ? listUnrecorded(assess(workspace, judged), namespace) : before
   const { assessment } = after
   rejectBrokenGuarantees(before.assessment, assessment)
@@ -64,20 +63,16 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
     ...after,
     items: [...after.items, ...withTriedChoices(assessment, ofPatterns, assess)],
     allowedNow: stated?.allowed ?? [],
-    edited: finishWrite(given, assessment, {
-      workspace,
-      paths: joinPaths(stated?.paths ?? new Map(), paths),
-    }),
+    edited: finishWrite(given, assessment, workspace),
   }
 }
 
 /** Applies the ids, which can also answer a wait. A wait does not affect the status without a record, so it is not listed. */
-function decideUnrecorded(listed: Outcome, choices: Choices, assess: Assessor): Edited {
+function decideUnrecorded(listed: Outcome, choices: Choices, assess: Assessor): Pick<Edited, 'workspace'> {
   const { assessment } = listed
   const before = { ...listed, items: [...listed.items, ...waitingItems(assessment)] }
   const decided = applyDecisions(before, choices, assess, [])
-  const { workspace, paths } = updateWaits(before, assess(decided.workspace, assessment.judged), choices, assess)
-  return { workspace, paths: joinPaths(decided.paths, paths) }
+  return updateWaits(before, assess(decided.workspace, assessment.judged), choices, assess)
 }
 
 /** Returns the outcome with the further items and choices that a review of an empty record has. */

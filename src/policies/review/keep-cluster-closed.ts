@@ -5,7 +5,8 @@ import { isClusterClosed, type NamespaceOpen, openNamespaceItems } from '#polici
 import type { ListedItem } from '#policies/items/item'
 import { type Choices, reasonsOf } from '#policies/plans/choose-items'
 import type { DecisionLine } from '#policies/reconcile/edit-workspace'
-import { editDecisions, joinPaths } from '#policies/reconcile/edit-workspace'
+import { editDecisions } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { closedCluster } from '#policies/store/closed-cluster'
 import { homeFileOf, parseDecisionsOf } from '#policies/store/decision-store'
 import { printDecision } from '#policies/store/decisions-text'
@@ -45,7 +46,7 @@ export function keepClusterClosed(
       })),
   ]
   if (lines.length === 0) return { ...outcome, items: [...outcome.items, ...itemsOf(outcome.assessment, started)] }
-  const { workspace, paths } = editDecisions(outcome.edited.workspace, lines)
+  const { workspace } = editDecisions(outcome.edited.workspace, lines)
   // The assessment can have a default deny that is only assumed, and so not among the edited files.
   const assessment = setting.assess(
     editDecisions(outcome.assessment.workspace, lines).workspace,
@@ -55,7 +56,7 @@ export function keepClusterClosed(
     ...outcome,
     assessment,
     items: [...outcome.items, ...itemsOf(assessment, started)],
-    edited: { workspace, paths: joinPaths(outcome.edited.paths, paths) },
+    edited: editedSince(given.workspace, workspace),
   }
 }
 

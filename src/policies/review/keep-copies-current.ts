@@ -17,9 +17,11 @@ import { uncopiedId, uncopiedItems } from '#policies/items/codes/decisions-uncop
 import type { Choices } from '#policies/plans/choose-items'
 import { reasonsOf } from '#policies/plans/choose-items'
 import { carrierOf, copyOf, hasSameLines } from '#policies/plans/copy-decisions'
-import { editPolicies, joinPaths } from '#policies/reconcile/edit-workspace'
+import { editPolicies } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { writeCopy } from '#policies/reconcile/write-copy'
 import { closedCluster } from '#policies/store/closed-cluster'
+import { isReviewFile } from '#policies/store/decisions'
 import { parseDecisions } from '#policies/store/decisions-text'
 import { decisionsOfWorkspace, parseInput } from '#policies/store/workspace'
 import type { Outcome } from './close-namespaces'
@@ -65,7 +67,9 @@ export function keepCopiesCurrent(
     if (!hasDecided || outcome.assumed.has(namespace)) return false
     // A team's answer changes no file of another team.
     if (!edited.paths.has(namespace)) return given.owner === undefined && isChangedSince(given, state)
-    return isChangedSince(given, state) || (isMissed(state) && !outcome.isRepair)
+    // Several namespaces can share a text file, so only an edit of a policy shows that the decision was about this one.
+    const hasNewRules = [...(edited.paths.get(namespace) ?? [])].some((path) => !isReviewFile(path))
+    return isChangedSince(given, state) || (hasNewRules && isMissed(state) && !outcome.isRepair)
   }
   const due = new Map(
     outdated.filter((state) => isDue(state) && isEditable(after, state)).map((state) => [state.namespace, state]),
@@ -78,11 +82,11 @@ export function keepCopiesCurrent(
     ...uncopiedItems(namesOf(missing), namesOf(left.filter(({ written }) => written !== ''))),
   ]
   if (due.size === 0) return { ...outcome, items }
-  const { workspace, paths } = editPolicies(after.workspace, due.keys(), (view, edits) => {
+  const { workspace } = editPolicies(after.workspace, due.keys(), (view, edits) => {
     const state = due.get(view.namespace)
     if (state !== undefined) writeCopy(view, edits, state.carrier, state.wanted)
   })
-  return { ...outcome, items, edited: { ...edited, workspace, paths: joinPaths(edited.paths, paths) } }
+  return { ...outcome, items, edited: editedSince(given.workspace, workspace) }
 }
 
 function copyStateOf(assessment: ClusterAssessment, namespace: string): CopyState | undefined {

@@ -26,7 +26,7 @@ import { namespacesInChoices } from '#policies/plans/choose-patterns'
 import { rememberRemovals } from '#policies/plans/remember-removals'
 import { withAskedAllowed } from '#policies/plans/update-waits'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { joinPaths } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { blockedOf } from '#policies/standing/blocked'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
@@ -65,6 +65,8 @@ export type ClusterRequest = ReviewOptions & {
 
 /** `workspace` has the files after the decisions, and `paths` those that changed. */
 export type ClusterReview = Edited & {
+  /** The files before the decisions. */
+  readonly given: Workspace
   /** Set if the reports are those of one directory, and the assessment is that of its whole repository. */
   readonly isPartOfRepository?: boolean | undefined
   readonly reports: readonly NamespaceReport[]
@@ -160,6 +162,7 @@ function reviewOne(evidence: Evidence, setting: ClusterSetting, namespace: strin
     : decideFiles(given, setting, (files, rest) => closeNamespaces(files, judged, rest))
   return {
     ...outcome.edited,
+    given: given.workspace,
     outcome,
     isCluster: false,
     input: { evidence, findings: setting.findings, applied: setting.applied },
@@ -192,7 +195,7 @@ function decideChoices(
   if (removals.paths.size === 0) return outcome
   // The removed connections are items again, which only their own ids may take.
   const { assessment, items } = review(setting.assess(removals.workspace, given.judged), { ...setting, ...noChoices })
-  const edited = { workspace: removals.workspace, paths: joinPaths(outcome.edited.paths, removals.paths) }
+  const edited = editedSince(given.workspace, removals.workspace)
   return { ...outcome, assessment, items, edited }
 }
 
@@ -262,6 +265,7 @@ function reviewAll(evidence: Evidence, setting: ClusterSetting): ClusterReview {
     .map((name) => reportOf(name, previews.get(name) ?? outcome))
   return {
     ...outcome.edited,
+    given: given.workspace,
     outcome,
     reports,
     isCluster: true,
@@ -290,6 +294,7 @@ function reviewUnrecorded(evidence: Evidence, given: ClusterAssessment, setting:
   const { edited, assessment } = outcome
   return {
     ...edited,
+    given: given.workspace,
     outcome,
     isPartOfRepository: setting.isPartOfRepository,
     reports: names.map((name) =>

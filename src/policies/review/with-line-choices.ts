@@ -6,7 +6,7 @@ import { type Choices, reasonsOf } from '#policies/plans/choose-items'
 import { finishWrite } from '#policies/plans/finish-write'
 import { fileOfWord, reprintPolicies } from '#policies/plans/reprint-policies'
 import { idsOfLinesIn, withdrawByLine } from '#policies/plans/withdraw-by-line'
-import { joinPaths } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import type { Outcome } from './close-namespaces'
 
 /** `review` takes the files after `--reprint` and the withdrawals by the id of a line, and the choices that remain. */
@@ -20,7 +20,7 @@ export function withLineChoices(
   const ids = files.length === 0 ? idsOfLinesIn(given, choices) : []
   if (files.length + ids.length === 0) return review(given, {})
   const edited = files.length > 0 ? reprintPolicies(given, files, assess) : withdrawByLine(given, ids, choices)
-  const written = finishWrite(given, assess(edited.workspace, given.judged), edited)
+  const written = finishWrite(given, assess(edited.workspace, given.judged), edited.workspace)
   const outcome = review(assess(written.workspace, given.judged), {
     // A denial changes the copy of the decisions, and a conflict can have been in it.
     allow: [...allow.filter((word) => fileOfWord(word) === undefined), uncopiedId],
@@ -29,5 +29,5 @@ export function withLineChoices(
     reasons: reasonsOf(choices),
     reason: undefined,
   })
-  return { ...outcome, edited: { ...outcome.edited, paths: joinPaths(written.paths, outcome.edited.paths) } }
+  return { ...outcome, edited: editedSince(given.workspace, outcome.edited.workspace) }
 }

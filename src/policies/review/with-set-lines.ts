@@ -5,7 +5,7 @@ import { printDay } from '#flows/instant'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { presentTimeOf } from '#policies/decisions/waits'
 import type { Choices } from '#policies/plans/choose-items'
-import { type Edited, joinPaths } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import type { LinesSetting } from '#policies/source/lines-setting'
 import { setLines } from '#policies/source/set-lines'
 import type { Outcome } from './close-namespaces'
@@ -22,11 +22,7 @@ export function withSetLines(
     objects: { assess },
     commandOf: (verb, [client, server]) => shellCommand`portolan policy ${verb} ${client} ${server}`,
   }
-  let edited: Edited = { workspace: given.workspace, paths: new Map() }
-  for (const choice of lines) {
-    const { workspace, paths } = setLines(edited.workspace, choice, setting).edited
-    edited = { workspace, paths: joinPaths(edited.paths, paths) }
-  }
-  const outcome = review(assess(edited.workspace, given.judged))
-  return { ...outcome, edited: { ...outcome.edited, paths: joinPaths(edited.paths, outcome.edited.paths) } }
+  const workspace = lines.reduce((files, choice) => setLines(files, choice, setting).edited.workspace, given.workspace)
+  const outcome = review(assess(workspace, given.judged))
+  return { ...outcome, edited: editedSince(given.workspace, outcome.edited.workspace) }
 }

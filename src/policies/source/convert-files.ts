@@ -53,7 +53,7 @@ export function convertNamespaces(
   if (namespaces.length === 0) return workspace
   const assessment = assessmentOf(setting, workspace)
   const views = namespaces.map((namespace) => viewOf(assessment, namespace))
-  return storeAccess(workspace, assessment, views, { workspace, paths: new Map() }, 'always').workspace
+  return storeAccess(workspace, assessment, views, workspace, 'always')
 }
 
 /** Throws unless the lines and the rules of these namespaces agree, because no earlier format says which of them a person has edited. */

@@ -4,7 +4,7 @@ import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Choices } from '#policies/plans/choose-items'
-import { joinPaths } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { usualId } from '#policies/review/questions/question'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { titleOfDecision } from '#policies/store/decisions'
@@ -118,7 +118,11 @@ function proveRound(
     return { round, index: decisions.indexOf(proof.decision), message }
   }
   const [review] = proof.result
-  return { review: { ...review, paths: joinPaths(earlier.review.paths, review.paths) }, reviews: proof.result, scope }
+  return {
+    review: { ...review, given: earlier.review.given, ...editedSince(earlier.review.given, review.workspace) },
+    reviews: proof.result,
+    scope,
+  }
 }
 
 /** What each question covers, by its id. A decision holds only while that stays the same. */

@@ -1,0 +1,24 @@
+/** The stage of a write after its items. */
+
+import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
+import type { ListedItem } from '#policies/items/item'
+import type { Choices } from '#policies/plans/choose-items'
+import { updateGroupLines } from '#policies/plans/decide-groups'
+import type { Listing } from '#policies/plans/find-item'
+import { updateQuestions } from '#policies/plans/open-questions'
+import { updateWaits } from '#policies/plans/update-waits'
+import type { Workspace } from '#policies/store/workspace'
+
+/** Updates the lines of the connections that work without a decision: those that wait, those behind a wider rule, and those of groups. */
+export function updateOpenLines(
+  before: Listing,
+  after: ClusterAssessment,
+  setting: Choices & { readonly assess: Assessor },
+  taken: readonly ListedItem[],
+): Workspace {
+  const waits = updateWaits(before, after, setting, setting.assess)
+  const between =
+    waits.paths.size === 0 ? { ...after, workspace: waits.workspace } : setting.assess(waits.workspace, after.judged)
+  const questions = updateQuestions(before, between, setting, taken)
+  return updateGroupLines(before, { ...between, workspace: questions.workspace }, setting, taken).workspace
+}
