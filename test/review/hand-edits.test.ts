@@ -223,3 +223,55 @@ test('a merge conflict in a policy names the commands that repair it', async () 
   shop.edit(ofDb, (text) => `<<<<<<< HEAD\n${text}=======\n${text}>>>>>>> theirs\n`)
   expect((await shop.compile()).err).toMatch(/git checkout --ours -- \S+ && portolan policy compile/)
 })
+
+describe('a denial', () => {
+  test('that is typed around a stated line says that it leaves that line open', async () => {
+    const shop = await closedSource()
+    await shop.allow('shop/api', 'internet:443')
+    shop.copyPolicies('base')
+    shop.type(ofShop, 'deny shop/api -> internet')
+    const spared = /leaves\s+shop\/api → internet:443\s+open/
+    expect((await shop.compile()).out).toMatch(spared)
+    expect(JSON.stringify((await shop.review('--base', './base')).findings)).toMatch(spared)
+  })
+
+  test('in the file of the other end stops a line that would open it', async () => {
+    const shop = await closedSource()
+    await shop.allow('shop/*', 'pay/ledger:9000')
+    shop.deleteLine(ofShop, 'allow shop/* ')
+    shop.type(ofPay, 'deny shop/web -> pay/ledger:9000')
+    await shop.compile()
+    shop.type(ofShop, 'allow shop/web -> pay/ledger:9000')
+    const before = shop.files()
+    const { code, err } = await shop.compile()
+    expect([code, shop.files(), err]).toEqual([2, before, expect.stringMatching(/pay\/portolan-access.txt:\d+ denies/)])
+  })
+
+  test('that a handwritten policy admits gets a warning', async () => {
+    const shop = await closedSource()
+    await shop.block('shop/web', 'shop/db:5432')
+    const spec = '{podSelector: {}, ingress: [{from: [{podSelector: {}}]}], egress: [{to: [{podSelector: {}}]}]}'
+    const head = 'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: inside, namespace: shop}'
+    shop.write('policies/shop/ours.yaml', `${head}\nspec: ${spec}\n`)
+    expect((await shop.compile()).out).toMatch(/Warning.*shop\/inside/s)
+  })
+
+  test('in a file above the namespaces conflicts with a line that admits it', async () => {
+    const shop = await closedSource()
+    shop.write('policies/portolan-access.txt', 'format 3\ndeny shop/api -> shop/db:5432\n')
+    expect(await shop.compile()).toMatchObject({ code: 1, out: expect.stringContaining('shop/api → shop/db:5432') })
+  })
+})
+
+test('a label that changes in one file is a conflict, until the file of the other end has it too', async () => {
+  const shop = await closedSource()
+  const relabel = (text: string): string => text.replace('Deployment app=gateway', 'Deployment app=gate')
+  shop.edit(ofPay, relabel)
+  expect(await shop.compile()).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/shop\/portolan-access.txt\s+lacks/),
+  })
+  shop.edit(ofShop, relabel)
+  expect((await shop.compile()).code).toBe(0)
+  expect((await shop.compile('--from', './cluster.yaml')).out).toMatch(/Warning.*app=gateway/s)
+})

@@ -20,7 +20,8 @@ const allowHelp = `
 ${endsHelp}
 
 It also answers a connection that waits, and lifts a denial of that connection.
-To undo it, delete the line and run policy compile, or run policy block.
+To undo it, run policy block. Or delete the line from the access file of each
+end's namespace, and run policy compile.
 With status 1, the line is stored, but a policy still denies the connection.
 
 Examples:
@@ -31,7 +32,8 @@ const blockHelp = `
 ${endsHelp}
 
 Without a port, it blocks every port. It also answers a connection that waits.
-To undo it, run policy allow.
+To undo it, run policy allow with the port. To drop a denial of every port,
+delete its line, and run policy compile.
 With status 1, the denial is stored, but the connection still works.
 
 Examples:
@@ -45,7 +47,9 @@ Edit portolan-access.txt, and then run this command. It needs no flows.
   workload shop/api Deployment app=api
 
 A typed line gets its rules, and a deleted line loses them.
-To answer a line that starts with wait, change that word to allow or deny.
+A connection between two namespaces has a line in the file of each.
+A line that starts with wait allows its connection until its owner answers.
+To answer, change that word to allow or deny.
 A new workload needs its workload line, unless DIR or --from has its manifest.
 With status 1, the lines disagree with each other or with a guarantee, or
 --check has found outdated policies.
@@ -104,6 +108,6 @@ export function addPolicyCompile(policy: Command, { io, end }: CommandContext): 
 function addInputOptions(command: Command): Command {
   addRepositoryOptions(addObjectOptions(command)).addOption(outputOption())
   const from = command.options.find(({ long }) => long === '--from')
-  if (from) from.description = 'Manifests or an export of the cluster, for what no line knows; may repeat'
+  if (from) from.description = 'Manifests or an export of the cluster, to look up workloads and ports; may repeat'
   return command
 }

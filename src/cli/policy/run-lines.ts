@@ -26,7 +26,9 @@ import { writeTerminal } from '#policies/words/write-terminal'
 import { isFile } from '#sources/optional-files'
 import { listChangedFiles } from '#sources/policies/changed-files'
 import { guardsOnlyDecisions } from '#sources/policies/code-owners'
+import { deployedPiecesOf } from '#sources/policies/deployed-pieces'
 import { openEntryDirectory } from '#sources/policies/open-entry-directory'
+import type { PolicyStore } from '#sources/policies/open-policies'
 import type { ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
 import type { Io } from '../io'
@@ -56,7 +58,12 @@ export async function runLines(
     return choice === undefined ? compileSource(workspace, setting) : setLines(workspace, choice, setting)
   }
   if (choice === undefined) rejectEmptyDirectory(workspace, directory)
-  const { report: found, edited } = await withObjects(io, directory, flags, run)
+  const { report: found, edited } = await withObjects(
+    io,
+    directory,
+    { ...flags, hasManifests: deploysWorkloads(store) },
+    run,
+  )
   const isCheck = action.kind === 'check'
   if (!isCheck) await store.write(edited)
   const changed = [...new Set(listChangedFiles(edited, store).map(({ path }) => path))]
@@ -104,6 +111,11 @@ async function snapshotsAmong(from: readonly string[] = []): Promise<readonly st
   return exports.flat()
 }
 
+function deploysWorkloads({ repository }: PolicyStore): boolean {
+  const kinds = ['Deployment', 'StatefulSet', 'DaemonSet', 'CronJob']
+  return deployedPiecesOf(repository).some(({ objects }) => objects.some(({ kind }) => kinds.includes(kind)))
+}
+
 function rejectEmptyDirectory(workspace: Workspace, directory: string): void {
   const hasLines = ownFilesOf(storeOf(workspace)).some(({ access }) => access !== undefined)
   if (!hasLines && olderNamespacesAmong(workspace, workspace.keys()).length === 0)
@@ -112,15 +124,15 @@ function rejectEmptyDirectory(workspace: Workspace, directory: string): void {
     )
 }
 
-/** Objects that the user names are always read. Any others are read only if the files do not decide the command. */
+/** Objects that the user names, and the directory's own manifests, are always read. Any others are read only if the files do not decide the command. */
 async function withObjects(
   io: Io,
   directory: string,
-  flags: LinesFlags,
+  { hasManifests, ...flags }: LinesFlags & { readonly hasManifests: boolean },
   run: (objects: KnownObjects | undefined) => LinesOutcome,
 ): Promise<LinesOutcome> {
   let isRequired = false
-  if (flags.from === undefined && !selectsLiveCluster(flags))
+  if (!hasManifests && flags.from === undefined && !selectsLiveCluster(flags))
     try {
       return run(undefined)
     } catch (error) {

@@ -12,6 +12,8 @@ import { compareLines, hasRuleDifferences } from '#policies/reconcile/compare-li
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { sharedFilesOf } from '#policies/reconcile/settle-lines'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
+import type { SparedLine } from '#policies/source/check-denials'
+import { sparedLinesOf } from '#policies/source/check-denials'
 import { compareSource, describeDifferences, lineOfRule } from '#policies/source/compare-source'
 import { undefinedWordsOf } from '#policies/source/define-words'
 import type { LinesReport } from '#policies/source/lines-report'
@@ -34,6 +36,8 @@ export type ChangedLines = {
   readonly alreadyDisagreeing: readonly string[]
   /** The rules that the change adds to Portolan's policies without a line. */
   readonly unlistedRules: readonly { readonly namespace: string; readonly line: string }[]
+  /** The lines that a new denial leaves open. */
+  readonly sparedLines: readonly SparedLine[]
   /** The connections that a new line allows inside a denial. */
   readonly linesInDenials: readonly { readonly connection: string; readonly denial: string }[]
 }
@@ -74,6 +78,10 @@ export function compareLinesOfSides(
     const described = describeDifferences(head.workspace, [{ ...next, comparison }])
     const formerRules = new Set(writtenRulesOf(old?.target ?? next.target).map((rule) => keyOfPlaced(rule)))
     return {
+      spared: sparedLinesOf(
+        next.lines,
+        ({ id }) => !old?.lines.notes.some((note) => note.verb === 'deny' && note.id === id),
+      ),
       uncompiled:
         hasRuleDifferences(comparison) || undefinedLines.length > 0
           ? [{ ...described, namespace: name, undefinedLines }]
@@ -89,6 +97,7 @@ export function compareLinesOfSides(
     uncompiled: results.flatMap(({ uncompiled }) => uncompiled),
     alreadyDisagreeing: results.flatMap(({ alreadyDisagreeing }) => alreadyDisagreeing),
     unlistedRules: results.flatMap(({ unlistedRules }) => unlistedRules),
+    sparedLines: results.flatMap(({ spared }) => spared),
     linesInDenials: changed.length === 0 ? [] : findLinesInDenials(base, head),
   }
 }

@@ -72,6 +72,11 @@ export const reviewFindings = {
     meaning: 'The lines of portolan-access.txt and the rules of the policies disagree, as after an edit by hand.',
     fix: 'Run portolan policy compile, which makes the policies follow the lines.',
   },
+  'review.denial-spares': {
+    severity: 'warning',
+    meaning: 'A change adds a wide denial, and a narrower line inside it keeps its connection open.',
+    fix: 'If that connection must stop too, delete its line, and run portolan policy compile.',
+  },
   'review.format-converted': {
     severity: 'warning',
     meaning: 'A write has converted a directory to format 3, which a release before 0.13.0 refuses.',

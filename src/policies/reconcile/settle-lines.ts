@@ -3,7 +3,7 @@
 import { isGlob } from '#base/glob'
 import { memoize } from '#base/memoize'
 import type { AccessEnd } from '#policies/access/access'
-import { isWholeNamespace, namespaceOfEnd, podsIn, subjectSideOf } from '#policies/access/access'
+import { accessIn, isWholeNamespace, namespaceOfEnd, podsIn, subjectSideOf } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
 import { accessSides, canBeWidened } from '#policies/access/access-line'
 import { distinctEnds } from '#policies/access/access-text'
@@ -100,7 +100,9 @@ function sharedPermitsOf(workspace: Workspace, target: ReconcileTarget, file: St
       .flatMap((stated) => linesOfStated(context, stated, fieldsOf({ date: row.fields.get('date') }))),
   )
   const handwritten = writtenRulesOf(target).filter(({ home }) => home.kind === 'host')
-  return beyond(linesInNamespace(lines, target.namespace).permits, handwritten)
+  // An overlay cannot change a line that other clusters inherit too, so its own denial wins.
+  const denied = own.lines.filter(({ verb }) => verb === 'deny').flatMap(accessIn)
+  return beyond(beyond(linesInNamespace(lines, target.namespace).permits, handwritten), denied)
 }
 
 type Regrouping = {

@@ -33,7 +33,7 @@ import { connectionsOfTitle, titleOfPatternEnd, titleOfSide } from '#policies/st
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { checkStatedLine, conflictsOfGuarantees, rejectContradictions, typedConnectionOf } from './check-new-lines'
-import type { LineConflict, LineWarning } from './lines-report'
+import type { ConnectionConflict, LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { assessmentOf, knowsEnds } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
@@ -159,7 +159,7 @@ function liftingTest(workspace: Workspace, pattern: Pattern): (note: AccessLine)
     note.verb === 'deny' && containsPorts(ports, note.ports) && accessSides.every((side) => hasEnd(note, side))
 }
 
-function rejectGuarantees([conflict]: readonly LineConflict[], { text }: StatedPattern): void {
+function rejectGuarantees([conflict]: readonly ConnectionConflict[], { text }: StatedPattern): void {
   if (conflict?.kind !== 'guarantee') return
   const advice = conflict.isCertain ? '' : "Name the cluster's objects with --from, so that their labels decide. "
   throw badRequest(
@@ -168,7 +168,11 @@ function rejectGuarantees([conflict]: readonly LineConflict[], { text }: StatedP
 }
 
 /** Returns the ends that still deny the pattern. The objects decide if they were read, because they also show a policy that denies. */
-function conflictsOfAllowed(workspace: Workspace, pattern: Pattern, setting: LinesSetting): readonly LineConflict[] {
+function conflictsOfAllowed(
+  workspace: Workspace,
+  pattern: Pattern,
+  setting: LinesSetting,
+): readonly ConnectionConflict[] {
   const connection = typedConnectionOf(pattern)
   const doubted = directions.filter((direction) => mayDeny(workspace, pattern, direction))
   if (doubted.length === 0 && setting.objects === undefined) return []
@@ -180,7 +184,9 @@ function conflictsOfAllowed(workspace: Workspace, pattern: Pattern, setting: Lin
         return isPods(end) ? { namespace: end.namespace, direction } : []
       })
   return distinctValues(
-    ends.map(({ namespace, direction }): LineConflict => ({ kind: 'end-denies', connection, namespace, direction })),
+    ends.map(
+      ({ namespace, direction }): ConnectionConflict => ({ kind: 'end-denies', connection, namespace, direction }),
+    ),
   )
 }
 

@@ -31,7 +31,7 @@ import { storeOf } from '#policies/store/workspace'
 import { rejectUnwritable } from './define-words'
 import type { LineViolation } from './find-violations'
 import { findViolations } from './find-violations'
-import type { LineConflict, LineWarning, TypedConnection } from './lines-report'
+import type { ConnectionConflict, LineWarning, TypedConnection } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { assessmentOf, knowsEnds } from './lines-setting'
 import { convertedNamespaceOf } from './write-lines'
@@ -124,7 +124,7 @@ export function conflictsOfGuarantees(
   after: Workspace,
   permits: readonly Permit[],
   setting: LinesSetting,
-): readonly LineConflict[] {
+): readonly ConnectionConflict[] {
   const decisions = knownDecisions(after)
   const violations = [...groupBy(permits, (permit) => namespaceOfPermit(permit) ?? '')].flatMap(([namespace, own]) =>
     findViolations(
@@ -144,7 +144,7 @@ export function conflictsOfGuarantees(
   const conflicts = violations
     .filter((violation) => violation.isCertain || !isRefuted(violation))
     .map(
-      ({ permit, guarantee, isCertain }): LineConflict => ({
+      ({ permit, guarantee, isCertain }): ConnectionConflict => ({
         kind: 'guarantee',
         connection: wordsOfAccess(table, permit),
         guarantee: guarantee.text,

@@ -19,7 +19,7 @@ import { relateEnds, wordsOfAccess, workloadsOfStore } from '#policies/store/rel
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
 import { isolates } from './judge-denial'
-import type { LineConflict } from './lines-report'
+import type { ConnectionConflict } from './lines-report'
 
 /** A line or a rule at one end, and the namespace whose policies deny that connection at the other. */
 export type DenyingEnd = { readonly access: Access; readonly namespace: string; readonly direction: Direction }
@@ -80,7 +80,7 @@ function mayAdmit(workspace: Workspace, namespace: string, access: Access): bool
 }
 
 /** Returns a conflict for each of these permits that fails at its other end. */
-export function conflictsOfEnds(workspace: Workspace, permits: readonly Permit[]): readonly LineConflict[] {
+export function conflictsOfEnds(workspace: Workspace, permits: readonly Permit[]): readonly ConnectionConflict[] {
   const table = workloadsOfStore(storeOf(workspace))
   const { byId } = knownDecisions(workspace)
   const isDeniedHere = (permit: Permit): boolean =>
@@ -97,9 +97,12 @@ export function conflictsOfEnds(workspace: Workspace, permits: readonly Permit[]
       !isDeniedHere(permit),
   )
   const conflicts = calls
-    .flatMap((permit) => findDenyingEnds(workspace, permit, permit.facts))
+    .flatMap((permit) =>
+      findDenyingEnds(workspace, permit, permit.facts).map((end) => ({ ...end, line: permit.facts.place })),
+    )
     .map(
-      ({ access, namespace, direction }): LineConflict => ({
+      ({ access, namespace, direction, line }): ConnectionConflict => ({
+        line,
         kind: 'end-denies',
         connection: wordsOfAccess(table, access),
         namespace,

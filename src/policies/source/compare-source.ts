@@ -3,7 +3,7 @@
 import { undefinedOnError } from '#base/failure'
 import type { Access } from '#policies/access/access'
 import { accessSides } from '#policies/access/access-line'
-import { beyond } from '#policies/access/beyond'
+import { beyond, within } from '#policies/access/beyond'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import type { LineComparison } from '#policies/reconcile/compare-lines'
 import { compareLines } from '#policies/reconcile/compare-lines'
@@ -75,7 +75,14 @@ export function describeDifferences(
     )
     const closed = stale
       .filter(({ rule }) => lost.has(rule))
-      .map(({ rule, marks }) => outsideTitleOf(rule, marks[0]?.title))
+      .map(({ rule, marks: [mark] }) => {
+        const title =
+          mark?.by === 'pattern' && mark.title ? mark.title.replace(' -> ', ' → ') : outsideTitleOf(rule, mark?.title)
+        const isNarrowed = [...compiled.rules.values()].some(
+          (one) => within([one], [rule]).length > 0 && one.server.kind === 'range',
+        )
+        return isNarrowed ? `some addresses of the rule for ${title}` : title
+      })
     return { opened, closed }
   })
   return {

@@ -28,14 +28,16 @@ import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import { connectionsOfTitle } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
+import { judgeDenials, rejectOpenedDenials } from './check-denials'
 import { checkStatedLine, conflictsOfGuarantees, rejectContradictions } from './check-new-lines'
 import { conflictsOfEnds } from './compare-ends'
 import type { ComparedNamespace } from './compare-source'
 import { compareNamespace, compareSource, describeDifferences, isOfPattern, lineOfRule } from './compare-source'
+import { conflictsOfWorkloads, warningsOfWorkloads } from './compare-workloads'
 import { conversionWarnings, convertNamespaces, olderNamespacesAmong, rejectEarlierEdits } from './convert-files'
 import { defineWords } from './define-words'
-import { conflictsOfDenial, placeOfRule } from './judge-denial'
-import type { LineConflict, LinesOutcome, LinesReport, LineWarning } from './lines-report'
+import { placeOfRule } from './judge-denial'
+import type { LinesOutcome, LinesReport, LineWarning } from './lines-report'
 import { emptyReport } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import type { NamespaceWrite } from './write-lines'
@@ -60,13 +62,27 @@ export function compileSource(given: Workspace, setting: LinesSetting): LinesOut
   const refused = conflictsOfGuarantees(defined, workspace, added, setting)
   if (refused.length > 0)
     return { report: { ...emptyReport, status: 'not-ready', conflicts: refused }, edited: editedSince(given, given) }
-  const conflicts = conflictsOfSource(workspace, setting)
+  rejectOpenedDenials(defined, workspace)
+  const permits = compiledNamespacesOf(workspace).flatMap(({ lines }) => lines.permits)
+  const ofDenials = judgeDenials(workspace)
+  const conflicts = [
+    ...conflictsOfGuarantees(workspace, workspace, permits, setting),
+    ...conflictsOfWorkloads(workspace),
+    ...conflictsOfEnds(workspace, permits),
+    ...ofDenials.conflicts,
+  ]
   const report: LinesReport = {
     ...emptyReport,
     ...describeDifferences(defined, compared),
     status: conflicts.length === 0 ? 'ready' : 'not-ready',
     conflicts,
-    warnings: [...warnings, ...inexpressibleWarnings(defined, compared), ...conversionWarnings(given, workspace)],
+    warnings: [
+      ...warnings,
+      ...ofDenials.warnings,
+      ...warningsOfWorkloads(workspace, setting),
+      ...inexpressibleWarnings(defined, compared),
+      ...conversionWarnings(given, workspace),
+    ],
   }
   return { report, edited: editedSince(given, workspace) }
 }
@@ -189,23 +205,6 @@ function withRemovals(workspace: Workspace, compared: readonly ComparedNamespace
       .map((removal) => ({ namespace: line.name, line: printRemoval(removal, today, undefined) }))
   })
   return editDecisions(workspace, lines).workspace
-}
-
-/** A review tests each denial against every policy. Here, it counts only if another line is certain to admit it. */
-function conflictsOfSource(workspace: Workspace, setting: LinesSetting): readonly LineConflict[] {
-  const namespaces = compiledNamespacesOf(workspace)
-  const permits = namespaces.flatMap(({ lines }) => lines.permits)
-  const denials = namespaces.flatMap(({ lines }) =>
-    lines.notes.filter(({ verb, subjects }) => verb === 'deny' && subjects !== undefined),
-  )
-  const admitting = denials
-    .flatMap((denial) => conflictsOfDenial(workspace, denial))
-    .filter((conflict) => conflict.kind === 'rule-admits' && conflict.isCertain && conflict.line !== undefined)
-  return distinctValues([
-    ...conflictsOfGuarantees(workspace, workspace, permits, setting),
-    ...conflictsOfEnds(workspace, permits),
-    ...admitting,
-  ])
 }
 
 function inexpressibleWarnings(workspace: Workspace, compared: readonly ComparedNamespace[]): readonly LineWarning[] {

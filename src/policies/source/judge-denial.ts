@@ -32,12 +32,12 @@ import {
 } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
-import type { LineConflict } from './lines-report'
+import type { ConnectionConflict } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { assessmentOf, knowsEnds } from './lines-setting'
 
 /** Returns nothing if one end is certain to close all of the line, apart from what it spares. */
-export function conflictsOfDenial(workspace: Workspace, denial: AccessLine): readonly LineConflict[] {
+export function conflictsOfDenial(workspace: Workspace, denial: AccessLine): readonly ConnectionConflict[] {
   const table = workloadsOfStore(storeOf(workspace))
   // A denial of one connection has its ends under each of their names. The first is its own.
   const [client, server] = [denial.clients, denial.servers].map(
@@ -131,15 +131,15 @@ export function placeOfRule(workspace: Workspace, { policy, peerPath }: RuleAcce
 /** Returns the conflicts that the objects leave, if they have both ends. They show the labels that no selector has. */
 export function withoutRefuted(
   workspace: Workspace,
-  conflicts: readonly LineConflict[],
+  conflicts: readonly ConnectionConflict[],
   setting: LinesSetting,
-): readonly LineConflict[] {
+): readonly ConnectionConflict[] {
   const doubted = conflicts.filter(
     (conflict) => conflict.kind === 'ends-open' || (conflict.kind === 'rule-admits' && !conflict.isCertain),
   )
   if (doubted.length === 0) return conflicts
   const assessment = assessmentOf(setting, workspace)
-  const isClosed = ({ connection }: LineConflict): boolean => {
+  const isClosed = ({ connection }: ConnectionConflict): boolean => {
     const pattern = undefinedOnError(() => parsePattern(connection.join(' -> '), ''))
     if (pattern === undefined || !knowsEnds(assessment, pattern)) return false
     const exceptions = patternsWith(assessment, 'allow').flatMap((stated) =>

@@ -20,14 +20,26 @@ export type LinesReport = {
 /** A connection as the two arguments of `policy allow` and `policy block`. */
 export type TypedConnection = readonly [client: string, server: string]
 
+/** The access file at `path` lacks these `workload` lines, so its rules do not select the workload's pods. */
+export type LabelsDiffer = {
+  readonly kind: 'labels-differ'
+  readonly workload: string
+  readonly path: string
+  readonly lines: readonly string[]
+}
+
 /** Each makes the status `not-ready`. */
-export type LineConflict =
+export type LineConflict = LabelsDiffer | ConnectionConflict
+
+export type ConnectionConflict =
   /** The policies of one end deny a connection that a line allows. */
   | {
       readonly kind: 'end-denies'
       readonly connection: TypedConnection
       readonly namespace: string
       readonly direction: Direction
+      /** The line at the other end, if there is one. */
+      readonly line?: string | undefined
     }
   /** A rule admits a connection that a line denies. `line` is set if a line has that rule. */
   | {
@@ -49,6 +61,11 @@ export type LineConflict =
     }
 
 export type LineWarning =
+  | LabelsDiffer
+  /** A rule without a line admits a denied connection. */
+  | { readonly kind: 'denial-admitted'; readonly conflict: ConnectionConflict }
+  /** A typed denial leaves a narrower line open. */
+  | { readonly kind: 'spared'; readonly denial: string; readonly allowed: string; readonly place: string }
   /** Other lines of a namespace disagree with its rules. */
   | { readonly kind: 'other-lines'; readonly namespace: string }
   /** The directory lacks the policies of one end. */

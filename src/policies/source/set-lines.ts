@@ -15,6 +15,7 @@ import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { isConverted, policiesInFiles, storeOf } from '#policies/store/workspace'
 import { allowLines } from './allow-lines'
 import { compareSource } from './compare-source'
+import { warningsOfWorkloads } from './compare-workloads'
 import { conversionWarnings, convertNamespaces, olderNamespacesAmong } from './convert-files'
 import type { LinesOutcome, LinesReport, LineWarning } from './lines-report'
 import { emptyReport } from './lines-report'
@@ -46,6 +47,7 @@ export function setLines(given: Workspace, choice: LinesChoice, setting: LinesSe
     conflicts: change.conflicts,
     warnings: [
       ...change.warnings,
+      ...warningsOfWorkloads(workspace, setting),
       ...disagreeing.map(({ line }): LineWarning => ({ kind: 'other-lines', namespace: line.name })),
       ...conversionWarnings(given, workspace),
     ],

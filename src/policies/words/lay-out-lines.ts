@@ -2,6 +2,7 @@
 
 import { joinWithLimit } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
+import type { SparedLine } from '#policies/source/check-denials'
 import type { LineConflict, LinesReport, LineWarning, TypedConnection } from '#policies/source/lines-report'
 import type { LinesSetting } from '#policies/source/lines-setting'
 import { decisionsFile } from '#policies/store/decisions'
@@ -76,10 +77,14 @@ function verdictOf({ status, conflicts }: LinesReport, { action, paths }: LinesL
 }
 
 export function wordConflict(conflict: LineConflict): string {
+  if (conflict.kind === 'labels-differ')
+    return `The pods of ${conflict.workload} have labels that ${conflict.path} lacks, so its rules miss them. Add this line there: ${conflict.lines.join('; ')}`
   const title = conflict.connection.join(' → ')
   switch (conflict.kind) {
     case 'end-denies':
-      return `The ${conflict.direction} of ${conflict.namespace} denies ${title}.`
+      return conflict.line === undefined
+        ? `The ${conflict.direction} of ${conflict.namespace} denies ${title}.`
+        : `The ${conflict.direction} of ${conflict.namespace} denies ${title}, which ${conflict.line} allows at the other end. If you are removing the connection, delete that line too.`
     case 'ends-open':
       return `No policy isolates the client's egress or the server's ingress of ${title}. Enforce default deny there with portolan policy review.`
     case 'rule-admits':
@@ -93,6 +98,7 @@ export function wordConflict(conflict: LineConflict): string {
 
 function layOutConflict(conflict: LineConflict, { action, commandOf }: LinesLayout): readonly Block[] {
   const cause = field('Cause', [wordConflict(conflict)])
+  if (conflict.kind === 'labels-differ') return cause
   const fix = (intro: string, verb: 'allow' | 'block', label = 'Fix'): Block => ({
     kind: 'commands',
     label,
@@ -107,6 +113,12 @@ function layOutConflict(conflict: LineConflict, { action, commandOf }: LinesLayo
 
 function wordWarning(warning: LineWarning, { compileCommand, lacksCodeOwner }: LinesLayout): readonly string[] {
   switch (warning.kind) {
+    case 'labels-differ':
+      return [wordConflict(warning)]
+    case 'denial-admitted':
+      return [`A line denies ${warning.conflict.connection.join(' → ')}. ${wordConflict(warning.conflict)}`]
+    case 'spared':
+      return [wordSpared(warning)]
     case 'other-lines':
       return [
         `Other lines of ${warning.namespace} disagree with its policies. To see them, run: ${compileCommand} --check`,
@@ -118,7 +130,7 @@ function wordWarning(warning: LineWarning, { compileCommand, lacksCodeOwner }: L
     case 'inexpressible':
       return [`No line can express the rule of ${warning.policy} at ${warning.place}, so it stays.`]
     case 'inside-denial':
-      return [`The rest of ${warning.denial} stays blocked.`]
+      return [`The wider denial of ${warning.denial} stays, and blocks everything else inside it.`]
     default:
       return wordConversion(warning.paths, lacksCodeOwner === true)
   }
@@ -129,7 +141,7 @@ function wordUnchecked({
   connection: [, server],
 }: Extract<LineWarning, { readonly kind: 'unchecked' }>): string {
   if (subject === 'port')
-    return `No other line has ${server}. A rule needs the port of the pods, and not that of their Service.`
+    return `The port of ${server} was not checked. It must be that of the pods, and not that of their Service.`
   return subject === 'mesh'
     ? `The cluster has a service mesh, so ${server} may also need a rule for its tunnel port.`
     : `This network plugin needs the selector of the Service in front of ${server}, which may be another.`
@@ -165,4 +177,8 @@ function layOutNextStep(
       commands: [`${printCommand} | kubectl apply -f -`],
     },
   ]
+}
+
+export function wordSpared({ denial, allowed, place }: SparedLine): string {
+  return `The denial of ${denial} leaves ${allowed} open, because ${place} allows that by name. To close it too, delete that line.`
 }
