@@ -79,7 +79,7 @@ describeLab('portolan record in the shop', () => {
     firstReview = stdout
     expect([status, flat(stdout)], output).toEqual([0, expect.stringContaining('READY 4 namespaces can be closed')])
     expect(output).toContain('Creates 2 Jobs in namespace default')
-    expect(accessOf('policies').join('\n')).toContain('shop/app=web -> shop/app=api on 8080')
+    expect(accessOf('policies').join('\n')).toContain('allow shop/web -> shop/api:8080')
     expect(existsSync(join(shop.lab.directory, 'policies/default'))).toBe(false)
     expect(await leftovers()).toBe('')
   })

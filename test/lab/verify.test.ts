@@ -249,7 +249,12 @@ describeLab('policy verify', () => {
     }
     await expect.poll(blockedClients).toEqual([namespace])
     // Kubernetes' own controllers race with the creation and the deletion of any Service.
-    const ofKubernetes = ['ClusterIPNotAllocated', 'FailedToUpdateEndpoint', 'FailedToUpdateEndpointSlices']
+    const ofKubernetes = [
+      'ClusterIPNotAllocated',
+      'FailedToCreateEndpoint',
+      'FailedToUpdateEndpoint',
+      'FailedToUpdateEndpointSlices',
+    ]
     const reports = await Promise.all([
       read('/api/v1/applied-review'),
       read('/metrics'),

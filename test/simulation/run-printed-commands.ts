@@ -13,6 +13,7 @@ export async function runPrintedCommands(session: Session): Promise<void> {
   const wanted = recordedConnections(session).filter(
     (one) => allowedNow(one) && allowedByFiles(one) && !isGivenUp(session, one),
   )
+  if (await refusesDeletedRule(session, out)) return
   const hasWrittenPolicies = session.applied.some((policy) => hasLabel(policy, 'app.kubernetes.io/managed-by'))
   // To enforce at once is an alternative to the trial that is printed above it.
   const [watching = '', enforcing] = out.split('Or enforce now:')
@@ -33,6 +34,14 @@ export async function runPrintedCommands(session: Session): Promise<void> {
       applied = states.at(-1) ?? applied
     }
   }
+}
+
+/** After a pull request has deleted the rule of a line, the review warns, and `policy print` gives kubectl nothing. */
+async function refusesDeletedRule(session: Session, review: string): Promise<boolean> {
+  const hasPullRequest = session.log.some((line) => line.startsWith('# Pull request'))
+  if (!hasPullRequest || !/do\s+not\s+follow\s+its\s+lines/.test(review)) return false
+  const { code, err } = await session.run('policy', 'print', './policies')
+  return code === 1 && err.includes('policy compile')
 }
 
 function commandsIn(text: string): string[] {

@@ -12,8 +12,8 @@ import { compareLines, hasRuleDifferences } from '#policies/reconcile/compare-li
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { sharedFilesOf } from '#policies/reconcile/settle-lines'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
-import type { SparedLine } from '#policies/source/check-denials'
-import { sparedLinesOf } from '#policies/source/check-denials'
+import type { LineLeftOpen } from '#policies/source/check-denials'
+import { linesLeftOpenIn } from '#policies/source/check-denials'
 import { compareSource, describeDifferences, lineOfRule } from '#policies/source/compare-source'
 import { undefinedWordsOf } from '#policies/source/define-words'
 import type { LinesReport } from '#policies/source/lines-report'
@@ -37,7 +37,7 @@ export type ChangedLines = {
   /** The rules that the change adds to Portolan's policies without a line. */
   readonly unlistedRules: readonly { readonly namespace: string; readonly line: string }[]
   /** The lines that a new denial leaves open. */
-  readonly sparedLines: readonly SparedLine[]
+  readonly sparedLines: readonly LineLeftOpen[]
   /** The connections that a new line allows inside a denial. */
   readonly linesInDenials: readonly { readonly connection: string; readonly denial: string }[]
 }
@@ -78,7 +78,7 @@ export function compareLinesOfSides(
     const described = describeDifferences(head.workspace, [{ ...next, comparison }])
     const formerRules = new Set(writtenRulesOf(old?.target ?? next.target).map((rule) => keyOfPlaced(rule)))
     return {
-      spared: sparedLinesOf(
+      spared: linesLeftOpenIn(
         next.lines,
         ({ id }) => !old?.lines.notes.some((note) => note.verb === 'deny' && note.id === id),
       ),

@@ -48,7 +48,7 @@ function hadRules(workspace: Workspace, denial: AccessLine): boolean {
 export function judgeDenials(workspace: Workspace): Pick<LinesReport, 'conflicts' | 'warnings'> {
   const admitting = admittedDenialsOf(workspace).map(({ conflict }) => conflict)
   const typed = compiledNamespacesOf(workspace).flatMap(({ lines }) =>
-    sparedLinesOf(lines, (denial) => denial.date === undefined),
+    linesLeftOpenIn(lines, (denial) => denial.date === undefined),
   )
   return {
     conflicts: distinctValues(admitting.filter(({ isCertain, line }) => isCertain && line !== undefined)),
@@ -82,12 +82,12 @@ function inheritedLinesOf(workspace: Workspace): readonly AccessLine[] {
 }
 
 /** An `allow` line that a wider denial leaves open. */
-export type SparedLine = { readonly denial: string; readonly allowed: string; readonly place: string }
+export type LineLeftOpen = { readonly denial: string; readonly allowed: string; readonly place: string }
 
-export function sparedLinesOf(
+export function linesLeftOpenIn(
   { permits, notes }: NamespaceLines,
   isNew: (denial: AccessLine) => boolean,
-): readonly SparedLine[] {
+): readonly LineLeftOpen[] {
   const spared = notes
     .filter((note) => note.verb === 'deny' && deniesSet(note) && isNew(note))
     .flatMap((denial) =>

@@ -2,7 +2,7 @@
 
 import { joinWithLimit } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
-import type { SparedLine } from '#policies/source/check-denials'
+import type { LineLeftOpen } from '#policies/source/check-denials'
 import type { LineConflict, LinesReport, LineWarning, TypedConnection } from '#policies/source/lines-report'
 import type { LinesSetting } from '#policies/source/lines-setting'
 import { decisionsFile } from '#policies/store/decisions'
@@ -179,6 +179,6 @@ function layOutNextStep(
   ]
 }
 
-export function wordSpared({ denial, allowed, place }: SparedLine): string {
+export function wordSpared({ denial, allowed, place }: LineLeftOpen): string {
   return `The denial of ${denial} leaves ${allowed} open, because ${place} allows that by name. To close it too, delete that line.`
 }
