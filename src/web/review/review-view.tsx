@@ -163,8 +163,18 @@ function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurr
                 }
               />
               <small className="key-help">
-                <kbd>t</kbd> takes the proposal, <kbd>e</kbd> goes to the rows, <kbd>r</kbd> adds a reason, and{' '}
-                <kbd>j</kbd> and <kbd>k</kbd> move between the questions. Nothing changes in the cluster.
+                {current.answers.some(({ isProposed }) => isProposed) && (
+                  <>
+                    <kbd>t</kbd> takes the proposal,{' '}
+                  </>
+                )}
+                {current.rows.length > 0 && (
+                  <>
+                    <kbd>e</kbd> goes to the rows,{' '}
+                  </>
+                )}
+                <kbd>r</kbd> adds a reason, and <kbd>j</kbd> and <kbd>k</kbd> move between the questions. Nothing
+                changes in the cluster.
               </small>
             </>
           )}
