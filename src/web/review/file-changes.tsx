@@ -1,10 +1,11 @@
 /** The changed lines of the access files, and the diff of each other file that the decisions change. */
-import { diffLines } from 'diff'
 import { type ReactNode, useMemo, useState } from 'react'
 import { accessFile } from '#policies/access/access-line'
+import type { ConnectionChange } from '#query/inbox/access/access-change'
 import type { ReviewFilesRecord } from '#wire/cluster-review-record'
 import { Folded } from '../parts/folded'
 import { LineDiff } from '../policy/policy-diff'
+import { changedLinesOf, removalsWithoutLine, withOwnLinesFirst } from './changed-lines'
 
 type ChangeOfFile = ReviewFilesRecord['changes'][number]
 
@@ -16,39 +17,40 @@ export function isOfAccessFile({ path }: ChangeOfFile): boolean {
   return path.split('/').at(-1) === accessFile
 }
 
-type ChangedLine = { readonly path: string; readonly isAdded: boolean; readonly text: string; readonly at: number }
-
-/** Shows only the lines that differ. A change of a few lines comes before a whole new file. */
-export function AccessLineChanges({ changes }: ChangesProps): ReactNode {
-  const lines = useMemo(
-    () => changes.toSorted((a, b) => Number(a.before === null) - Number(b.before === null)).flatMap(changedLinesOf),
-    [changes],
-  )
-  return (
-    <Folded items={lines} limit={maxLines}>
-      {(shown, more) => (
-        <div className="file-changes access-lines">
-          {shown.map(({ path, isAdded, text, at }, position) => (
-            <div key={`${path} ${at}`}>
-              {shown[position - 1]?.path !== path && <h3 className="mono">{path}</h3>}
-              <div className={`mono ${isAdded ? 'good' : 'bad'}`}>
-                {isAdded ? '+' : '-'} {text}
-              </div>
-            </div>
-          ))}
-          {more}
-        </div>
-      )}
-    </Folded>
-  )
+type AccessLinesProps = ChangesProps & {
+  /** The connections that the user has allowed, blocked or removed, the oldest change first. */
+  readonly own: readonly ConnectionChange[]
 }
 
-function changedLinesOf({ path, before, after }: ChangeOfFile): readonly ChangedLine[] {
-  return diffLines(before ?? '', after ?? '')
-    .filter(({ added, removed }) => added || removed)
-    .flatMap(({ added, value }) => value.split('\n').map((text) => ({ path, isAdded: added, text })))
-    .filter(({ text }) => text.trim() !== '')
-    .map((line, at) => ({ ...line, at }))
+/** Shows only the lines that differ, and first those of the user's own changes. */
+export function AccessLineChanges({ changes, own }: AccessLinesProps): ReactNode {
+  const changed = useMemo(() => changedLinesOf(changes), [changes])
+  const lines = useMemo(() => withOwnLinesFirst(changed, own), [changed, own])
+  return (
+    <>
+      {removalsWithoutLine(changed, own).map((title) => (
+        <p key={title}>
+          You removed <b>{title}</b>. No changed line names it, as is usual for a handwritten rule. The changed policies
+          are listed below.
+        </p>
+      ))}
+      <Folded items={lines} limit={maxLines}>
+        {(shown, more) => (
+          <div className="file-changes access-lines">
+            {shown.map(({ path, isAdded, text, at }, position) => (
+              <div key={`${path} ${at}`}>
+                {shown[position - 1]?.path !== path && <h3 className="mono">{path}</h3>}
+                <div className={`mono ${isAdded ? 'good' : 'bad'}`}>
+                  {isAdded ? '+' : '-'} {text}
+                </div>
+              </div>
+            ))}
+            {more}
+          </div>
+        )}
+      </Folded>
+    </>
+  )
 }
 
 export function FileChanges({ changes }: ChangesProps): ReactNode {

@@ -10,6 +10,7 @@ import { download } from '../parts/download'
 import { Folded } from '../parts/folded'
 import { Notice } from '../parts/states'
 import { BlockList, Lines } from './block-list'
+import { removalsWithoutLine } from './changed-lines'
 import { ExposureFigures } from './exposure-figures'
 import { AccessLineChanges, FileChanges, isOfAccessFile } from './file-changes'
 import { PullRequestDialog } from './pull-request-dialog'
@@ -118,15 +119,18 @@ function Part({ heading, children }: { readonly heading: string; readonly childr
 function Changes({ changes }: Pick<ReviewFilesRecord, 'changes'>): ReactNode {
   const ofAccess = useMemo(() => changes.filter(isOfAccessFile), [changes])
   const others = changes.filter((change) => !isOfAccessFile(change))
+  const [{ decisions }] = useSession()
+  const own = useMemo(() => decisions.flatMap(({ change }) => change ?? []), [decisions])
+  const hasAccess = ofAccess.length > 0 || (others.length > 0 && removalsWithoutLine([], own).length > 0)
   return (
     <>
-      {ofAccess.length > 0 && (
+      {hasAccess && (
         <Part heading="Changed access">
-          <AccessLineChanges changes={ofAccess} />
+          <AccessLineChanges changes={ofAccess} own={own} />
         </Part>
       )}
       {others.length > 0 && (
-        <Part heading={`${ofAccess.length > 0 ? 'Other changed files' : 'Changed files'} (${others.length})`}>
+        <Part heading={`${hasAccess ? 'Other changed files' : 'Changed files'} (${others.length})`}>
           <FileChanges changes={others} />
         </Part>
       )}
