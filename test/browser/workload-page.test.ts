@@ -211,25 +211,36 @@ test('cluster DNS has no button that cuts it', async () => {
 
 test('a row names the handwritten file or the chart that admits it', async () => {
   const directory = copyOfClosed()
-  const policy = (name: string, port: number, labels: object) => ({
+  const policy = (name: string, port: number, labels: object, pods = {}) => ({
     apiVersion: 'networking.k8s.io/v1',
     kind: 'NetworkPolicy',
     metadata: { name, namespace: 'shop', labels },
     spec: {
       podSelector: { matchLabels: { app: 'db' } },
       ingress: [
-        { from: [{ namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': name } } }], ports: [{ port }] },
+        {
+          from: [{ namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': name } }, podSelector: pods }],
+          ports: [{ port }],
+        },
       ],
     },
   })
   const ofChart = { 'app.kubernetes.io/managed-by': 'Helm', 'app.kubernetes.io/instance': 'orders' }
-  writeFileSync(join(directory, 'shop/edge.json'), JSON.stringify(policy('edge', 9187, {})))
+  writeFileSync(
+    join(directory, 'shop/edge.json'),
+    JSON.stringify(policy('edge', 9187, {}, { matchLabels: { app: 'proxy' } })),
+  )
   writeFileSync(join(directory, 'shop/chart.json'), JSON.stringify(policy('kube-system', 9100, ofChart)))
   const page = await openPage(directory, '/access?workload=shop/db')
   await textOf(row(table(page, 'Ingress'), 'edge/proxy')).toMatch(
     /Admitted by shop\/edge, handwritten in \S+edge\.json/,
   )
   await textOf(row(table(page, 'Ingress'), 'kube-system/coredns')).toContain('from the Helm release orders')
+  await button(row(table(page, 'Ingress'), 'edge/proxy'), /^Remove/).click()
+  await textOf(dialog(page)).toMatch(/edits the policy shop\/edge, handwritten in \S+edge\.json.*also stores a denial/s)
+  await button(dialog(page), 'Remove').click()
+  await link(page, 'Review and write files').click()
+  await textOf(page.getByRole('region', { name: 'Changed access' })).toMatch(/You removed edge\/proxy → shop\/db:9187/)
 })
 
 test('a violated guarantee has buttons that remove the access or make an exception', async () => {

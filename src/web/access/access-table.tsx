@@ -87,6 +87,12 @@ export function AccessTable({ side, name, rows, morePeers, selected, ...handlers
           )}
         </Folded>
       )}
+      {rows.some(({ actions }) => actions.includes('remove')) && (
+        <p className="table-end muted">
+          <b>Remove</b> takes a connection out of the policies, and a review can ask about it again. <b>Block</b> also
+          stores a denial, so reviews do not ask again.
+        </p>
+      )}
       {opened && (
         <RulesDialog
           title={`${titleOf(opened)}, on ${opened.ports}`}

@@ -93,9 +93,9 @@ function AccessPage({ screen, isCurrent, workload }: AccessPageProps): ReactNode
   }
   const undo = (step: UndoStep | undefined): void =>
     step && store.update((one) => withAllChecked(step.reduce(withoutDecision, one)))
-  const change = ({ state, connection, ids, actions }: ShownRow, action: AccessAction): void => {
+  const change = ({ state, connection, ids, actions, rules }: ShownRow, action: AccessAction): void => {
     const asked = screen.assumesDefaultDeny || state === 'undecided' || state === 'removed' ? ids : undefined
-    if (connection) setDraft({ ...connection, action, asked, row: { canBlock: actions.includes('block') } })
+    if (connection) setDraft({ ...connection, action, asked, row: { canBlock: actions.includes('block'), rules } })
   }
   const allow = (): void =>
     setDraft({

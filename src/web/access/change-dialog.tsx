@@ -9,6 +9,7 @@ import {
   patternOfConnection,
   titleOfConnection,
 } from '#query/inbox/access/access-change'
+import type { RowRule } from '#query/inbox/access/describe-rules'
 import type { WorkloadChoice } from '#query/inbox/access/find-workload'
 import { Dialog } from '../parts/dialog'
 import { Notice } from '../parts/states'
@@ -18,7 +19,7 @@ import { ConnectionFields, parseFields } from './connection-fields'
 
 export type ChangeDraft = ConnectionChange & {
   /** Set for a row, whose connection the form does not edit. */
-  readonly row?: { readonly canBlock: boolean }
+  readonly row?: { readonly canBlock: boolean; readonly rules?: readonly RowRule[] }
   /** The ids of its connections, if the change is an answer of the review. */
   readonly asked: readonly string[] | undefined
   /** The question that the change answers. */
@@ -37,10 +38,13 @@ export const actionLabels = { allow: 'Allow', block: 'Block', remove: 'Remove' }
 const actionWords = {
   allow: { help: 'The connection will work. Portolan writes its rules at both ends.', done: 'Allowed' },
   block: {
-    help: 'The connection will fail. Portolan deletes its rules, and does not offer it again.',
+    help: 'The connection will fail. Portolan stores a denial, so reviews do not ask about it again.',
     done: 'Blocked',
   },
-  remove: { help: 'The connection will fail. Portolan deletes its rules.', done: 'Removed' },
+  remove: {
+    help: 'The connection will fail. Portolan takes it out of the policies, and a review can ask about it again.',
+    done: 'Removed',
+  },
 } as const
 
 export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialogProps): ReactNode {
@@ -69,6 +73,7 @@ export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialog
   // A check of a large cluster takes seconds, so it waits for a pause in the typing.
   const isSettled = useSettled(pattern) === pattern
   const preview = useChangePreview(isSettled ? change : undefined, decisionsWith(''))
+  const offersBlock = action === 'remove' && row?.canBlock === true
   const submit = (event: SubmitEvent): void => {
     event.preventDefault()
     if (change === undefined) {
@@ -106,12 +111,15 @@ export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialog
           />
         </label>
         <div className="stack tight change-effects" aria-live="polite">
-          {change && <Effects preview={preview} />}
+          {change && <Effects preview={preview} rules={row?.rules ?? []} />}
         </div>
         {mistake !== undefined && <Notice tone="bad">{mistake}</Notice>}
+        {offersBlock && (
+          <p className="muted">“Block instead” also stores a denial, so reviews do not ask about it again.</p>
+        )}
         <div className="row">
           <code className="spacer">{row === undefined && pattern}</code>
-          {action === 'remove' && row?.canBlock && (
+          {offersBlock && (
             <button type="button" className="button" onClick={() => setAction('block')}>
               Block instead
             </button>
@@ -125,7 +133,13 @@ export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialog
   )
 }
 
-function Effects({ preview: { data, error } }: { readonly preview: ReturnType<typeof useChangePreview> }): ReactNode {
+type EffectsProps = {
+  readonly preview: ReturnType<typeof useChangePreview>
+  /** The rules that admit the connection before the change. */
+  readonly rules: readonly RowRule[]
+}
+
+function Effects({ preview: { data, error }, rules }: EffectsProps): ReactNode {
   if (error) return <Notice>The effects are unknown: {error.message}</Notice>
   if (data === undefined)
     return (
@@ -133,13 +147,16 @@ function Effects({ preview: { data, error } }: { readonly preview: ReturnType<ty
         <LoaderCircle className="spin" /> Checking the traffic, and what else changes…
       </p>
     )
-  const { traffic, refusal, others, warnings } = data
+  const { traffic, refusal, others, warnings, files } = data
   if (refusal !== null)
     return (
       <Notice tone="bad">
         This change is refused: <span className="refusal-message">{refusal}</span>
       </Notice>
     )
+  const edits = rules.flatMap(({ owner, name, file }) =>
+    owner !== null && file !== undefined && files.includes(file) ? `Portolan edits the policy ${name}, ${owner}.` : [],
+  )
   return (
     <>
       <dl className="fact-list">
@@ -147,8 +164,12 @@ function Effects({ preview: { data, error } }: { readonly preview: ReturnType<ty
         {traffic.map((line) => (
           <dd key={line}>{line}</dd>
         ))}
-        <dt>Also changes</dt>
-        {others.length === 0 && <dd>No other connection of a present workload.</dd>}
+        {edits.length > 0 && <dt>Your policies</dt>}
+        {[...new Set(edits)].map((line) => (
+          <dd key={line}>{line}</dd>
+        ))}
+        <dt>Side effects</dt>
+        {others.length === 0 && <dd>No other connection of today's workloads changes.</dd>}
         {others.map((line) => (
           <dd key={line} className="warn-text">
             {line}

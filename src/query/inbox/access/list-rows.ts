@@ -300,7 +300,7 @@ function wordUse(needs: readonly Need[] | undefined): Pick<AccessRow, 'lastUse' 
     ...(failed > 0 ? [counted(failed, 'failed attempt')] : []),
   ]
   return {
-    lastUse: used ? printDay(used.lastSeen) : failed > 0 ? 'Never worked' : 'Not recorded',
+    lastUse: used ? printDay(used.lastSeen) : failed > 0 ? 'Never worked' : 'None in the recorded traffic',
     traffic: counts.join(', '),
   }
 }

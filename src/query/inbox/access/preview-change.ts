@@ -5,6 +5,7 @@ import { compareText, joinWithLimit } from '#base/text'
 import { printDay } from '#flows/instant'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { viewOf } from '#policies/assessment/namespace-view'
 import { overlapsNeed } from '#policies/decisions/stated-patterns'
 import { countSuccesses, countUse } from '#policies/needs/count-use'
 import { isDeclared, isRecorded, type Need, sides } from '#policies/needs/need'
@@ -30,6 +31,8 @@ export type ChangePreview = {
   readonly refusal: string | null
   /** The connections outside the pattern that gain or lose access. */
   readonly others: readonly string[]
+  /** The files that the change edits. */
+  readonly files: readonly string[]
   /** What stays undone after the change. */
   readonly warnings: readonly string[]
 }
@@ -47,11 +50,14 @@ export function previewChange(
     (need) => (isRecorded(need) || isDeclared(need)) && overlapsNeed(assessment, question.pattern, need),
   )
   const traffic = wordTraffic(needs)
-  if (typeof after === 'string') return { traffic, refusal: after, others: [], warnings: [] }
+  if (typeof after === 'string') return { traffic, refusal: after, others: [], files: [], warnings: [] }
   return {
     traffic,
     refusal: null,
     others: firstLines(wordOthers(assessment, after, question.pattern), maxOthers),
+    files: [...after.paths].flatMap(([namespace, paths]) =>
+      [...paths].map((path) => viewOf(after.outcome.assessment, namespace).root + path),
+    ),
     warnings: [...wordShortfall(after, question), ...wordNewQuestions(before, after)],
   }
 }
