@@ -189,6 +189,16 @@ test('the form shows a refusal before the confirmation, and names no flag', asyn
   expect(await button(dialog(page), 'Allow').isDisabled()).toBe(true)
 })
 
+test('a refusal because of a guarantee names no flag', async () => {
+  const directory = copyOfClosed()
+  await review(directory, '--never', 'edge/* -> shop/db')
+  const page = await openPage(directory, '/access?workload=shop/db')
+  await button(page, 'Allow a connection').click()
+  await page.keyboard.type('edge/proxy')
+  await textOf(dialog(page).locator('.notice.bad')).toMatch(/^This change is refused: .*guarantee/s)
+  expect(await dialog(page).innerText()).not.toMatch(/--[a-z]/)
+})
+
 test('the form names another workload that would gain the same access', async () => {
   const twin = join(root, 'twin.json')
   const labels = { app: 'proxy' }

@@ -10,6 +10,7 @@ import type { ClusterReview } from '#policies/review/review-cluster'
 import { titleOfDecision } from '#policies/store/decisions'
 import { digestOf } from '#policies/store/item-id'
 import { choicesOf, type GivenDecision, proveBatch } from '#query/review/given-decisions'
+import { wordForPage } from './word-for-page'
 
 export type ClosingScope = {
   readonly start?: readonly string[] | undefined
@@ -115,7 +116,7 @@ function proveRound(
     const { verb, id } = proof.decision
     // The message of the command line starts with the flag, and the page names the decision itself.
     const message = proof.message.replace(`--${verb} '${id}': `, '').replace(`--${verb} ${id}: `, '')
-    return { round, index: decisions.indexOf(proof.decision), message }
+    return { round, index: decisions.indexOf(proof.decision), message: wordForPage(message) }
   }
   const [review] = proof.result
   return {
