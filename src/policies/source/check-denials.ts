@@ -18,16 +18,16 @@ import { storeOf } from '#policies/store/workspace'
 import { conflictsOfDenial } from './judge-denial'
 import type { LineConflict, LinesReport, LineWarning } from './lines-report'
 
-type AdmittedDenial = {
+type DenialWithRule = {
   readonly denial: AccessLine
   readonly conflict: Extract<LineConflict, { readonly kind: 'rule-admits' }>
 }
 
 /** Throws if the rules that the command adds would open a denial, which can stand in the file of the other end. */
 export function rejectOpenedDenials(before: Workspace, after: Workspace): void {
-  const isOfLine = ({ conflict }: AdmittedDenial): boolean => conflict.isCertain && conflict.line !== undefined
+  const isOfLine = ({ conflict }: DenialWithRule): boolean => conflict.isCertain && conflict.line !== undefined
   const admitted = admittedDenialsOf(after).filter(isOfLine)
-  const keyOf = ({ denial }: AdmittedDenial): string => `${denial.id} ${denial.title}`
+  const keyOf = ({ denial }: DenialWithRule): string => `${denial.id} ${denial.title}`
   const known = new Set(admitted.length === 0 ? [] : admittedDenialsOf(before).map(keyOf))
   const opened = admitted.find((one) => !known.has(keyOf(one)) && hadRules(before, one.denial))
   if (opened !== undefined)
@@ -61,7 +61,7 @@ export function judgeDenials(workspace: Workspace): Pick<LinesReport, 'conflicts
   }
 }
 
-const admittedDenialsOf = memoize((workspace: Workspace): readonly AdmittedDenial[] => {
+const admittedDenialsOf = memoize((workspace: Workspace): readonly DenialWithRule[] => {
   const own = compiledNamespacesOf(workspace).flatMap(({ lines }) => lines.notes)
   return [...own, ...inheritedLinesOf(workspace)]
     .filter(({ verb, subjects }) => verb === 'deny' && subjects !== undefined)
