@@ -178,3 +178,14 @@ describe('an open rule that several handwritten policies repeat', () => {
     expect(await cluster.evaluate('mill/hopper', '203.0.113.9', '--port', '443')).toBe(1)
   })
 })
+
+test('a handwritten default deny without a rule for DNS gets a warning if the input lacks cluster DNS', async () => {
+  const cluster = statedCluster({ workloads, calls })
+  cluster.write('policies/deny.yaml', policy('deny', 'podSelector: {}, policyTypes: [Ingress, Egress]'))
+  const review = (...words: string[]) =>
+    cluster.run('policy', 'review', './policies', '-n', 'mill', '--flows', './flows.jsonl', ...words)
+  expect((await review('--allow', 'usual')).out).toMatch(/no egress rule of mill has port 53/)
+  const dns = 'podSelector: {}, policyTypes: [Egress], egress: [{ports: [{port: 53, protocol: UDP}]}]'
+  cluster.write('policies/dns.yaml', policy('dns', dns))
+  expect((await review()).out).not.toMatch(/has port 53/)
+})

@@ -52,6 +52,7 @@ export const startFailuresOf = memoize((assessment: ClusterAssessment): readonly
   return found.filter(({ need, attempts }) => {
     const callers = byServer.get(keyOfServerPort(need)) ?? []
     const others = callers.filter((one) => !failing.has(one) && assessment.today.verdictOf(one).kind === 'allowed')
+    if (others.some((other) => failsWith(assessment, other, attempts))) return false
     return attempts.filter(({ time }) => wasServerUp(assessment, need, others, time)).length >= minFailedPods
   })
 })
@@ -120,6 +121,26 @@ function wasServerUp(assessment: ClusterAssessment, need: Need, others: readonly
   if (serverPodsOf(assessment, need).some((pod) => (parseInstant(pod.readySince ?? '') ?? 0) <= time))
     return failingThen.every(worksLater)
   return failingThen.length === 0 && others.some(({ facts }) => facts.some((fact) => fact.isAllowed && isThen(fact)))
+}
+
+/** A server that is down at each run, as for a nightly restart, fails its other clients for about this long before and after. */
+const outageMicros = 900 * microsPerSecond
+
+/** True if a running client has begun to fail around one of these attempts, and has last failed around the latest. */
+function failsWith(assessment: ClusterAssessment, other: Need, attempts: StartFailure['attempts']): boolean {
+  const isNear = (time: Instant, attempt: PodAttempt): boolean => Math.abs(time - attempt.time) <= outageMicros
+  const failed = other.facts.filter(({ isAllowed }) => !isAllowed)
+  const hasRunningPod = other.uses.some(({ fact }) =>
+    [...((fact && assessment.record.failedAttempts.get(fact)) ?? [])].some(
+      ([pod, time]) => !isAtStart(startOfPod(assessment, `${other.source.owner?.namespace}/${pod}`), time),
+    ),
+  )
+  const [latest] = attempts
+  return (
+    hasRunningPod &&
+    failed.some(({ lastSeen }) => isNear(lastSeen, latest)) &&
+    failed.some(({ firstSeen }) => attempts.slice(minFailedPods - 1).some((attempt) => isNear(firstSeen, attempt)))
+  )
 }
 
 function serverPodsOf({ today }: ClusterAssessment, { target: { owner } }: Need): readonly Pod[] {

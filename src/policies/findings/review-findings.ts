@@ -172,6 +172,12 @@ export const reviewFindings = {
       'Cilium is in audit mode or enforces nothing, and the applied policies allow every known connection of the namespace.',
     fix: 'Turn on enforcement once every namespace has this note.',
   },
+  'review.dns-unchecked': {
+    severity: 'warning',
+    meaning:
+      'A handwritten default deny has no rule for DNS, and the input does not show the DNS server of the cluster.',
+    fix: "Add the cluster's objects, so that the review can write the rule for cluster DNS.",
+  },
   'review.early-call': {
     severity: 'warning',
     meaning:

@@ -26,9 +26,10 @@ export function earlyCallNotes(assessed: Assessed): readonly Finding[] {
       return false
     const { policies } = policiesSelecting(policyIndex, 'ingress', assessed.endpointOf(server).of)
     if (!policies.some(({ isolates }) => isolates) || assessed.standingOf(need) !== 'allowed') return false
-    // For an unknown plugin, the first flow of a pod is too weak a sign of its start.
+    // The first flow of a pod is a weak sign of its start. It counts only for a known plugin, and if no pod has a start time.
     const starts = startsOfOwner(assessment, client)
-    return callsOnlyAtOnce(need, delay.isCertain ? starts : starts.filter(({ startedAt }) => startedAt !== undefined))
+    const known = starts.filter(({ startedAt }) => startedAt !== undefined)
+    return callsOnlyAtOnce(need, delay.isCertain && known.length === 0 ? starts : known)
   })
   if (early.length === 0 || enforcedToday(viewOf(assessment, namespace)).includes('ingress')) return []
   const calls = joinWithLimit([...new Set(early.map(needTitle))].sort(), 3)

@@ -43,6 +43,7 @@ import { oppositeAnswerNotes } from './opposite-answer-notes'
 import { passageNotes } from './passage-notes'
 import { pluginNotes } from './plugin-notes'
 import { testedNotes } from './tested-notes'
+import { uncheckedDnsNote } from './unchecked-dns-note'
 import { undeclaredPortNotes } from './undeclared-port-notes'
 import { unreadNotes } from './unread-notes'
 import { unrecordedEventNotes } from './unrecorded-event-notes'
@@ -114,6 +115,7 @@ export function reviewNotes(
     ...(outcome.isUnrecorded ? [] : unrecordedEventNotes(assessed)),
     ...pluginNotes(assessed),
     ...earlyCallNotes(assessed),
+    ...uncheckedDnsNote(assessed),
     ...missingNamesNote(assessed),
     ...idleConnectionNote(assessed),
     ...auditModeNotes(assessed),

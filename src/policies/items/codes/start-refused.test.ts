@@ -90,6 +90,11 @@ describe('a call that fails at the start of each pod', () => {
     cpSync(path('policies'), path('applied'), { recursive: true })
     expect(await codesWith(success)).toContain('start-refused')
     expect(await codesWith({})).not.toContain('start-refused')
+
+    // The server is back an hour after each run, as after a nightly restart.
+    const failures = refused.flatMap((flow) => [-300, 0, 300].map((after) => later(flow, after, { pod })))
+    record([...refused, ...failures, ...refused.map((flow) => later(flow, 3600, { pod, ...success }))])
+    expect((await daily()).items.map(({ code }) => code)).not.toContain('start-refused')
   })
 
   test('is no item if the rule was written after those runs', async () => {
