@@ -23,6 +23,7 @@ import { listStages, type NamespaceRow } from './list-stages'
 import { listTeams, type WaitingTeam } from './list-teams'
 import { onlyDirectionOf, type Proven, printScope } from './prove-session'
 import { type Replay, replayBlocked } from './replay-blocked'
+import { wordFieldsForPage } from './word-for-page'
 
 export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'lacksWorkloads' | 'hasFiles' | 'isCluster'> & {
   readonly verdict: string
@@ -96,7 +97,10 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
     waitingCount: review.waiting.length,
     isExposureOpen: hasFiles && items.some(({ kind }) => kind === 'denied'),
     summary: layOutSummaryFields(review, { isWide: true, namesFlags: false, command }),
-    warnings: [...findings.flatMap((one) => field('Input', wordFinding(one))), ...layOutFindings(review, false)],
+    warnings: [
+      ...findings.flatMap((one) => field('Input', wordFinding(one))),
+      ...wordFieldsForPage(layOutFindings(review, false)),
+    ],
     apply: [
       ...(plan === undefined ? [] : layOutApplyPlan(plan, review.isSavedRecord)),
       ...layOutTrialWarning(summary, review.isSavedRecord ? [] : (plan?.watch ?? [])),

@@ -10,6 +10,10 @@ test.each([
     "To keep that range blocked, pass --never 'shop/* -> 10.0.0.0/8' instead.",
     "To keep that range blocked, state the guarantee 'shop/* -> 10.0.0.0/8' instead.",
   ],
+  [
+    "if that is a mistake, undo it with --remove 'shop/web -> shop/db:1'",
+    'if that is a mistake, remove it on the page of its workload',
+  ],
   ['an exception needs --except', 'make an exception to the guarantee first'],
 ])('a page names no flag in %j', (message, worded) => {
   expect(wordForPage(message)).toBe(worded)

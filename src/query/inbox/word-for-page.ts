@@ -1,4 +1,6 @@
-/** Rewords the advice of a refusal or a risk for a page, whose reader has buttons in place of flags. */
+/** Rewords the advice of a refusal, a risk or a warning for a page, whose reader has buttons in place of flags. */
+
+import type { Block } from '#policies/words/layout'
 
 /** Only the wording depends on this table. Advice that it lacks is shown as the command line prints it. */
 const rewordings: readonly (readonly [RegExp, string])[] = [
@@ -20,10 +22,19 @@ const rewordings: readonly (readonly [RegExp, string])[] = [
   ],
   [/--allow \w+ accepts that the files may cut it off/g, 'its question lets you accept that the files may cut it off'],
   [/first with --remove and its pattern/g, 'first'],
+  [/decide it with --allow \w+ or --deny \w+/g, 'allow or block it on the page of its workload'],
+  [/to recover, add --allow /g, 'to recover, allow '],
+  [/state its calls with --allow PATTERN/g, 'allow its calls on its page'],
+  [/undo one with --deny ID/g, 'block one on the page of its workload'],
+  [/undo it with --remove .*/g, 'remove it on the page of its workload'],
   [/takes its listed flags/g, 'takes only its listed answers'],
   [/which needs --allow ('[^']*')/g, 'so you must allow $1'],
 ]
 
 export function wordForPage(message: string): string {
   return rewordings.reduce((text, [advice, wording]) => text.replace(advice, wording), message)
+}
+
+export function wordFieldsForPage(blocks: readonly Block[]): readonly Block[] {
+  return blocks.map((block) => (block.kind === 'field' ? { ...block, lines: block.lines.map(wordForPage) } : block))
 }
