@@ -357,6 +357,11 @@ test('a decision survives a reload and can be undone, and a refused one returns 
 
   await button(page, 'State a guarantee').click()
   await page.keyboard.type(`${own}/work`)
+  // The page loads its completions after it has opened.
+  await page
+    .getByRole('option', { name: `${own}/work` })
+    .first()
+    .waitFor()
   await page.keyboard.press('ArrowDown')
   await page.keyboard.press('Enter')
   await page.getByRole('combobox', { name: 'Server' }).fill(theft.server)

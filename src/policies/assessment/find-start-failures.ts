@@ -126,9 +126,9 @@ function wasServerUp(assessment: ClusterAssessment, need: Need, others: readonly
 /** A server that is down at each run, as for a nightly restart, fails its other clients for about this long before and after. */
 const outageMicros = 900 * microsPerSecond
 
-/** True if a running client has begun to fail around one of these attempts, and has last failed around the latest. */
+/** True if a running client has begun to fail just before an early one of these attempts, and has last failed just after the latest. */
 function failsWith(assessment: ClusterAssessment, other: Need, attempts: StartFailure['attempts']): boolean {
-  const isNear = (time: Instant, attempt: PodAttempt): boolean => Math.abs(time - attempt.time) <= outageMicros
+  const isShortlyBefore = (time: Instant, later: Instant): boolean => time <= later && later - time <= outageMicros
   const failed = other.facts.filter(({ isAllowed }) => !isAllowed)
   const hasRunningPod = other.uses.some(({ fact }) =>
     [...((fact && assessment.record.failedAttempts.get(fact)) ?? [])].some(
@@ -138,8 +138,10 @@ function failsWith(assessment: ClusterAssessment, other: Need, attempts: StartFa
   const [latest] = attempts
   return (
     hasRunningPod &&
-    failed.some(({ lastSeen }) => isNear(lastSeen, latest)) &&
-    failed.some(({ firstSeen }) => attempts.slice(minFailedPods - 1).some((attempt) => isNear(firstSeen, attempt)))
+    failed.some(({ lastSeen }) => isShortlyBefore(latest.time, lastSeen)) &&
+    failed.some(({ firstSeen }) =>
+      attempts.slice(minFailedPods - 1).some(({ time }) => isShortlyBefore(firstSeen, time)),
+    )
   )
 }
 
