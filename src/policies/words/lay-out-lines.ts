@@ -3,7 +3,13 @@
 import { joinWithLimit } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
 import type { LineLeftOpen } from '#policies/source/check-denials'
-import type { LineConflict, LinesReport, LineWarning, TypedConnection } from '#policies/source/lines-report'
+import type {
+  LabelsDiffer,
+  LineConflict,
+  LinesReport,
+  LineWarning,
+  TypedConnection,
+} from '#policies/source/lines-report'
 import type { LinesSetting } from '#policies/source/lines-setting'
 import { decisionsFile } from '#policies/store/decisions'
 import type { Block } from './layout'
@@ -76,9 +82,16 @@ function verdictOf({ status, conflicts }: LinesReport, { action, paths }: LinesL
   )
 }
 
+function wordLabels({ workload, path, lines }: LabelsDiffer): readonly string[] {
+  return [
+    `The pods of ${workload} have labels that ${path} lacks, so its rules miss them.`,
+    'Add to that file:',
+    ...lines,
+  ]
+}
+
 export function wordConflict(conflict: LineConflict): string {
-  if (conflict.kind === 'labels-differ')
-    return `The pods of ${conflict.workload} have labels that ${conflict.path} lacks, so its rules miss them. Add this line there: ${conflict.lines.join('; ')}`
+  if (conflict.kind === 'labels-differ') return wordLabels(conflict).join('\n')
   const title = conflict.connection.join(' → ')
   switch (conflict.kind) {
     case 'end-denies':
@@ -97,8 +110,8 @@ export function wordConflict(conflict: LineConflict): string {
 }
 
 function layOutConflict(conflict: LineConflict, { action, commandOf }: LinesLayout): readonly Block[] {
+  if (conflict.kind === 'labels-differ') return field('Cause', wordLabels(conflict))
   const cause = field('Cause', [wordConflict(conflict)])
-  if (conflict.kind === 'labels-differ') return cause
   const fix = (intro: string, verb: 'allow' | 'block', label = 'Fix'): Block => ({
     kind: 'commands',
     label,
@@ -114,7 +127,7 @@ function layOutConflict(conflict: LineConflict, { action, commandOf }: LinesLayo
 function wordWarning(warning: LineWarning, { compileCommand, lacksCodeOwner }: LinesLayout): readonly string[] {
   switch (warning.kind) {
     case 'labels-differ':
-      return [wordConflict(warning)]
+      return wordLabels(warning)
     case 'denial-admitted':
       return [`A line denies ${warning.conflict.connection.join(' → ')}. ${wordConflict(warning.conflict)}`]
     case 'spared':
