@@ -3,16 +3,17 @@
 import { cpSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { load } from 'js-yaml'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
+import {
+  annotation,
+  idsIn,
+  meaningOf,
+  newGuarantee,
+  recordings,
+  releasedReviews,
+  withoutCopiedLine,
+} from '../support/converted-meaning'
 import { decisionsCase, ids } from '../support/decisions-cases'
 import { copyOfCase } from '../support/review-copy'
-
-type ReleasedReview = { readonly status: string; readonly items: readonly { id: string; code: string }[] }
-
-const recordings = 'test/recordings/0.12.0'
-const releasedReviews: Record<string, ReleasedReview> = JSON.parse(readFileSync(`${recordings}/reviews.json`, 'utf8'))
-const annotation = 'portolan.dev/decisions'
-/** A decision that makes a review write, and changes no rule. */
-const newGuarantee = 'shop/db -> 10.99.0.0/16'
 
 // A wait expires by the clock.
 beforeEach(() => {
@@ -50,31 +51,6 @@ function open(name: string) {
       return code === 0
     },
   }
-}
-
-const idsIn = ({ items }: ReleasedReview): readonly string[] => items.map(({ id, code }) => `${id} ${code}`)
-
-/** Returns the verdict of a review, and each decision of 0.12.0 with its date and its reason. */
-function meaningOf(review) {
-  const { denials, patterns, denyPolicies } = review.summary
-  const byId = (a, b): number => a.id.localeCompare(b.id)
-  return {
-    status: review.status,
-    items: idsIn(review),
-    waiting: review.waiting,
-    denials: denials.toSorted(byId).map(({ id, title, reason }) => ({ id, title, reason })),
-    guarantees: patterns.guarantees.filter(({ pattern }) => pattern !== newGuarantee),
-    allowed: patterns.allowed,
-    groups: patterns.groups,
-    denyPolicies,
-  }
-}
-
-/** Returns the parsed policies without one line of the copy of the decisions. */
-function withoutCopiedLine(policies: object, line: string): object {
-  return JSON.parse(JSON.stringify(policies), (key, value) =>
-    key === annotation ? value.replace(`${line}\n`, '') : value,
-  )
 }
 
 describe('a review that decides nothing', () => {

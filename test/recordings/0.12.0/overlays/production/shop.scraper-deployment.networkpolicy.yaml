@@ -1,0 +1,24 @@
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: scraper-deployment
+  namespace: shop
+  labels: {app.kubernetes.io/managed-by: portolan}
+  annotations: {portolan.dev/workload: Deployment/scraper}
+spec:
+  podSelector: {matchLabels: {app: scraper}}
+  policyTypes: [Egress]
+  egress:
+    # cluster DNS
+    - to:
+        - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: kube-system}}
+          podSelector: {matchLabels: {k8s-app: kube-dns}}
+      ports: [{port: 53, protocol: TCP}, {port: 53, protocol: UDP}] # rule c4b6
+    # shop/scraper → shop/db:9187: 400 connections from 2026-10-05 to 2026-10-14 [review 76e5693b] taken in bulk
+    - to:
+        - podSelector: {matchLabels: {app: db}}
+      ports: [{port: 9187, protocol: TCP}] # rule 0baf
+    # stated: shop/scraper -> shop/web:8080 [review 4538b972] reason: metrics
+    - to:
+        - podSelector: {matchLabels: {app: web}}
+      ports: [{port: 8080, protocol: TCP}] # rule 95b7

@@ -1,0 +1,12 @@
+resources:
+  - ../base
+  - zz-edge.default-deny-egress.networkpolicy.yaml
+  - zz-edge.default-deny-ingress.networkpolicy.yaml
+  - zz-shop.default-deny-egress.networkpolicy.yaml
+  - zz-shop.default-deny-ingress.networkpolicy.yaml
+  - shop.api-deployment.networkpolicy.yaml
+  - shop.db-deployment.networkpolicy.yaml
+  - shop.web-deployment.networkpolicy.yaml
+  - edge.proxy-deployment.networkpolicy.yaml
+  - shop.pods-reader-43a9-egress.networkpolicy.yaml
+  - shop.pods-reader-43a9-ingress.networkpolicy.yaml

@@ -1,0 +1,42 @@
+/** The parts of a repository of 0.12.0 that its conversion to format 3 must keep. */
+import { readFileSync } from 'node:fs'
+
+type ReleasedReview = {
+  readonly status: string
+  readonly items: readonly { id: string; code: string }[]
+  readonly waiting?: readonly object[]
+  readonly denials?: readonly object[]
+}
+
+export const recordings = 'test/recordings/0.12.0'
+export const releasedReviews: Record<string, ReleasedReview> = JSON.parse(
+  readFileSync(`${recordings}/reviews.json`, 'utf8'),
+)
+export const annotation = 'portolan.dev/decisions'
+/** A decision that makes a review write, and changes no rule. */
+export const newGuarantee = 'shop/db -> 10.99.0.0/16'
+
+export const idsIn = ({ items }: ReleasedReview): readonly string[] => items.map(({ id, code }) => `${id} ${code}`)
+
+/** Returns the verdict of a review, and each decision of 0.12.0 with its date and its reason. */
+export function meaningOf(review) {
+  const { denials, patterns, denyPolicies } = review.summary
+  const byId = (a, b): number => a.id.localeCompare(b.id)
+  return {
+    status: review.status,
+    items: idsIn(review),
+    waiting: review.waiting,
+    denials: denials.toSorted(byId).map(({ id, title, reason }) => ({ id, title, reason })),
+    guarantees: patterns.guarantees.filter(({ pattern }) => pattern !== newGuarantee),
+    allowed: patterns.allowed,
+    groups: patterns.groups,
+    denyPolicies,
+  }
+}
+
+/** Returns the parsed policies without one line of the copy of the decisions. */
+export function withoutCopiedLine(policies: object, line: string): object {
+  return JSON.parse(JSON.stringify(policies), (key, value) =>
+    key === annotation ? value.replace(`${line}\n`, '') : value,
+  )
+}
