@@ -59,6 +59,23 @@ test('the response names the decision that is refused', async () => {
   })
 })
 
+test('a refusal gives its advice without the flags of the command line', async () => {
+  const { broker } = await start('samples/demo')
+  const id = 'shop/web -> shop/cache:6379'
+  const rounds = [[{ verb: 'allow', id }], [{ verb: 'deny', id }]]
+  const { refusal } = await broker.send(path, { rounds })
+  expect(refusal.message).toMatch(/^the guarantee conflicts with .*; remove that connection first$/)
+  expect(refusal.message).not.toContain('--')
+})
+
+test('the hint of a warning names no flag', async () => {
+  const { broker } = await start('samples/demo')
+  const { screen } = await broker.send(path, { rounds: [[{ verb: 'allow', id: 'shop/web -> shop/db:1' }]] })
+  expect(screen.warnings.flatMap(({ lines }) => lines)).toContain(
+    'if that is a mistake, remove it on the page of its workload',
+  )
+})
+
 test('a decision covers only the connections that the user saw', async () => {
   const { broker } = await start('samples/demo')
   const questionOf = async (body: object) =>

@@ -151,7 +151,7 @@ test('a workload of every namespace is refused with the pattern of its label, if
   const [refused, ready] = ['10.50.0.0/24 -> */db:8080', '10.50.0.0/24 -> */app=db:8080']
   expect(await review('--allow', refused)).toMatchObject({
     code: 2,
-    err: expect.stringContaining(`--allow '${ready}'`),
+    err: expect.stringContaining(`so allow '${ready}'`),
   })
   expect((await review('--allow', ready)).summary.patterns.allowed).toEqual([{ pattern: ready, reason: null }])
   record({ ...sketch, objects: deployment('shop/replica').replaceAll('app: replica', 'app: db') })

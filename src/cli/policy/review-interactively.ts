@@ -159,9 +159,9 @@ async function playRound(
   while (dialog.decisions.length > 0) {
     const proof = proveBatch(dialog.decisions, prove)
     if (proof.kind === 'proven') return { dialog, reviews: proof.result }
-    const { decision, message } = proof
+    const { decision, error } = proof
     terminal.io.out('\n')
-    const lines = [...message.split('\n'), 'Your other decisions are kept.']
+    const lines = [...error.message.split('\n'), 'Your other decisions are kept.']
     terminal.io.out(`${printLabeledField(terminalStyle(terminal.io), 'Refused    ', lines).join('\n')}\n`)
     const again = await askQuestions(terminal, {
       decisions: dialog.decisions.filter((one) => one !== decision),

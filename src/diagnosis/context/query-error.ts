@@ -1,5 +1,5 @@
 /** The error that a query throws when it cannot answer the request. */
-import { Failure } from '#base/failure'
+import { Failure, type FailureCode } from '#base/failure'
 
 /** The CLI maps `code` to an exit status. A verdict, including unknown, is returned and never thrown. */
 export class QueryError extends Failure {
@@ -9,3 +9,26 @@ export class QueryError extends Failure {
 export function badRequest(message: string): QueryError {
   return new QueryError('usage.bad-argument', message)
 }
+
+/** An error whose message names flags. `withoutFlags` states the same for a reader in the browser, who has buttons. */
+export class FlagError extends QueryError {
+  readonly withoutFlags: string
+
+  constructor(message: string, withoutFlags: string, code: FailureCode = 'usage.bad-argument') {
+    super(code, message)
+    this.withoutFlags = withoutFlags
+  }
+}
+
+/** `flag` includes its value. The browser omits it, because the page names the refused decision itself. */
+export function refuseFlag(flag: string, problem: string, advice?: Advice): FlagError {
+  if (advice === undefined) return new FlagError(`${flag}: ${problem}`, problem)
+  return new FlagError(`${flag}: ${problem}; ${advice.withFlags}`, `${problem}; ${advice.withoutFlags}`)
+}
+
+export function refuseWithAdvice(problem: string, { withFlags, withoutFlags }: Advice): FlagError {
+  return new FlagError(`${problem}; ${withFlags}`, `${problem}; ${withoutFlags}`)
+}
+
+/** The next step, for the command line and for the browser. */
+type Advice = { readonly withFlags: string; readonly withoutFlags: string }

@@ -1,7 +1,7 @@
 /** Turns decisions into edits at both ends, and refuses them if they change more than their items. */
 
 import { groupBy } from '#base/group-by'
-import { badRequest } from '#diagnosis/context/query-error'
+import { FlagError } from '#diagnosis/context/query-error'
 import { directions } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
@@ -122,8 +122,9 @@ function decideItems(before: Listing, given: Chosen, assess: Assessor, notes: re
         ? { ...chosen, routine: chosen.routine.filter((item) => !effects.has(item)) }
         : atOneEnd(chosen, first)
     if (smaller === undefined) {
-      const { effect, remedies = [] } = first
-      throw badRequest([`no file was changed, because the edit would ${effect}`, ...remedies].join('\n'))
+      const { effect, remedies = [], remediesWithoutFlags = remedies } = first
+      const problem = `no file was changed, because the edit would ${effect}`
+      throw new FlagError([problem, ...remedies].join('\n'), [problem, ...remediesWithoutFlags].join('\n'))
     }
     chosen = smaller
   }
@@ -217,9 +218,13 @@ function excessOfUnremoved(before: ClusterAssessment, after: ClusterAssessment, 
     after.verdictOf(need).kind === 'allowed' &&
     allowedLinesOfNeed(before, need).every(({ id }) => linesWithId(after.decisions, id).length > 0)
   if (item.kind !== 'denied' || item.widening !== undefined || !item.connections.every(isUntouched)) return []
-  const remedies = [`Remove that decision, or block the connection with --deny ${item.id}.`]
   return [
-    { effect: `leave ${item.title} allowed, because the rule of another decision admits it`, remedies, items: [] },
+    {
+      effect: `leave ${item.title} allowed, because the rule of another decision admits it`,
+      remedies: [`Remove that decision, or block the connection with --deny ${item.id}.`],
+      remediesWithoutFlags: ['Remove that decision, or block the connection.'],
+      items: [],
+    },
   ]
 }
 

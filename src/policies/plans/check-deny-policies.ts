@@ -6,7 +6,7 @@ import { subtractPrefixes } from '#base/subtract-prefixes'
 import { pluralize } from '#base/text'
 import { omitPolicies } from '#diagnosis/context/platform/enforcement'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
-import { badRequest } from '#diagnosis/context/query-error'
+import { FlagError, refuseWithAdvice } from '#diagnosis/context/query-error'
 import { apiServerSources } from '#diagnosis/dependencies/api-server-sources'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { podAddressesIn } from '#network/policy/evaluate/pod-address-space'
@@ -88,8 +88,12 @@ function rejectCutPattern(
   )
   const denied = deniedAccessOf(policies).flatMap((access) => withPodsInRange(after.context.cluster, access))
   if (!denied.some((one) => stated.some((access) => mayOverlap(one, access)))) return
-  throw badRequest(
-    `no file was changed, because the deny policies of '${guarantee.text}' would stop a part of the allowed pattern '${allowed.text}'; narrow that pattern, or make it an exception with --except`,
+  throw refuseWithAdvice(
+    `no file was changed, because the deny policies of '${guarantee.text}' would stop a part of the allowed pattern '${allowed.text}'`,
+    {
+      withFlags: 'narrow that pattern, or make it an exception with --except',
+      withoutFlags: 'narrow that pattern, or make it an exception',
+    },
   )
 }
 
@@ -239,13 +243,16 @@ function rejectStoppedNeeds(
     const doubt = isInDoubt(need) ? ', and its address may be in the denied range' : ''
     return `  ${idOfNeed(need)}  ${needTitle(need)} (${isCurrent(need) ? 'recorded' : 'declared'}${doubt})`
   })
-  throw badRequest(
+  const messageWith = (advice: string): string =>
     [
       `no file was changed, because enforcing '${pattern}' would stop ${pluralize(stopped.length, 'connection')}:`,
       ...rows,
       ...(stopped.length > rows.length ? [`  and ${stopped.length - rows.length} more`] : []),
-      'To keep one working, add --except PATTERN after --enforce. To block one, add --deny ID.',
+      advice,
       ...(affected.length > stopped.length ? [`Also, ${unknownPodNetwork}.`] : []),
-    ].join('\n'),
+    ].join('\n')
+  throw new FlagError(
+    messageWith('To keep one working, add --except PATTERN after --enforce. To block one, add --deny ID.'),
+    messageWith('To keep one working, make it an exception. Otherwise block it first.'),
   )
 }

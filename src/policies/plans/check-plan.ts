@@ -44,6 +44,8 @@ export type Excess = {
   readonly effect: string
   /** What the user can do about it, as whole sentences. */
   readonly remedies?: readonly string[]
+  /** Replaces remedies that name a flag, for a reader in the browser. */
+  readonly remediesWithoutFlags?: readonly string[]
   readonly items: readonly Item[]
   /** The direction in which it closes too much. */
   readonly closes?: Direction | undefined
@@ -263,6 +265,7 @@ function excessAtEntrance(before: Assessed, cut: readonly Need[], removed: reado
     {
       effect: `also deny ${joinWithLimit([...titlesById.values()], 5)}`,
       remedies: [`To keep that traffic, add ${flagsFor('allow')}.`, `To block it too, add ${flagsFor('deny')}.`],
+      remediesWithoutFlags: ['To keep that traffic, allow it first.', 'To block it too, block it first.'],
       items: removed,
       closes: 'ingress',
     },

@@ -1,7 +1,7 @@
 /** Separates the groups among the user's decisions from the other ones, and refuses a group that cannot be meant. */
 
 import { didYouMean } from '#base/closest-name'
-import { badRequest } from '#diagnosis/context/query-error'
+import { badRequest, refuseFlag } from '#diagnosis/context/query-error'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { AnswerVerb } from '#policies/items/choices'
 import { type Item, offersOf } from '#policies/items/item'
@@ -73,8 +73,9 @@ function storedGroupOf({ decisions: { groups } }: ClusterAssessment, word: strin
   const id = pods === undefined ? word : idOfGroup(parseLabeledPods(pods, '--remove'))
   const group = groups.find((one) => one.id === id)
   if (group !== undefined || pods === undefined) return group
-  throw badRequest(
-    `--remove '${pods}': the decisions have no such group${didYouMean(pods, groups.map(printGroup)) ?? ''}`,
+  throw refuseFlag(
+    `--remove '${pods}'`,
+    `the decisions have no such group${didYouMean(pods, groups.map(printGroup)) ?? ''}`,
   )
 }
 

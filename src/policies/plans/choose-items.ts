@@ -1,7 +1,7 @@
 /** Finds the items that the user's decisions name. */
 
 import { groupBy } from '#base/group-by'
-import { badRequest } from '#diagnosis/context/query-error'
+import { badRequest, FlagError, refuseFlag } from '#diagnosis/context/query-error'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { decisionsOf } from '#policies/decisions/decided-needs'
 import { type AnswerVerb, type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
@@ -165,9 +165,10 @@ function itemToDecide(review: Listing, { verb, id }: ChosenId, removesRules: boo
     (earlier && earlier.verb !== 'accept' ? undefined : findAllowedItem(review, id))
   if (item !== undefined) {
     if (verb !== 'allow' && item.kind === 'denied' && isDnsOfEveryone(item.connections))
-      throw badRequest(
-        `--${verb} ${id}: without cluster DNS, these pods could resolve no name; to cut off one workload, pass the id of its connection, which -o wide lists`,
-      )
+      throw refuseFlag(`--${verb} ${id}`, 'without cluster DNS, these pods could resolve no name', {
+        withFlags: 'to cut off one workload, pass the id of its connection, which -o wide lists',
+        withoutFlags: 'to cut off one workload, block its own connection',
+      })
     if (verb === 'allow') rejectUnwritable(review, item, id)
     if (verb === 'allow') rejectForbidden(item, id)
     if (verb === 'allow' && item.kind === 'denied') rejectDeniedSet(review, item, id)
@@ -175,9 +176,13 @@ function itemToDecide(review: Listing, { verb, id }: ChosenId, removesRules: boo
     const others = verbsOf(item)
       .map((one) => `--${one}`)
       .join(' or ')
-    throw badRequest(
-      `--${verb} ${id}: ${item.title} is ${item.situation.kind === 'connection-waiting' ? 'waiting' : item.kind}, ${others ? `so it takes ${others}` : 'and no decision changes that'}`,
-    )
+    const state = `${item.title} is ${item.situation.kind === 'connection-waiting' ? 'waiting' : item.kind}`
+    throw others === ''
+      ? refuseFlag(`--${verb} ${id}`, `${state}, and no decision changes that`)
+      : new FlagError(
+          `--${verb} ${id}: ${state}, so it takes ${others}`,
+          `${state}, so it takes only its listed answers`,
+        )
   }
   if (earlier === undefined ? isDone(review, { verb, id }) : earlier.verb === (verb === 'allow' ? 'accept' : verb))
     return undefined
@@ -196,10 +201,9 @@ function conflictError(
   { verb, id }: { readonly verb: AnswerVerb; readonly id: string },
   earlier: StoredDecision,
 ): Error {
-  const places = decisions.all.flatMap((one) => (one.id === earlier.id ? one.place : []))
-  return badRequest(
-    `${places.join(' and ')}: --${verb} ${id} conflicts with "${earlier.verb} ${earlier.id}"; delete that line first`,
-  )
+  const places = decisions.all.flatMap((one) => (one.id === earlier.id ? one.place : [])).join(' and ')
+  const conflict = `conflicts with "${earlier.verb} ${earlier.id}"; delete that line first`
+  return new FlagError(`${places}: --${verb} ${id} ${conflict}`, `${places}: this answer ${conflict}`)
 }
 
 /** True for a decision that was made before, and has no line under its id. */
@@ -217,11 +221,16 @@ export function missingItemError({ assessment }: Listing, verb: AnswerVerb, id: 
   const { decisions, judged, namespaces } = assessment
   const earlier = earlierDecision(assessment, id)
   if (earlier !== undefined) return conflictError(decisions, { verb, id }, earlier)
-  return badRequest(
-    judged.size < namespaces.size
-      ? `--${verb} ${id}: no started namespace has this item; start its namespace with --start or -n, or to change a decided connection, run policy allow or policy block`
-      : `--${verb} ${id}: no item has this id; run the review without decisions to list them`,
-  )
+  return judged.size < namespaces.size
+    ? refuseFlag(`--${verb} ${id}`, 'no started namespace has this item', {
+        withFlags:
+          'start its namespace with --start or -n, or to change a decided connection, run policy allow or policy block',
+        withoutFlags: 'select its namespace for the review, or change a decided connection on the page of its workload',
+      })
+    : refuseFlag(`--${verb} ${id}`, 'no item has this id', {
+        withFlags: 'run the review without decisions to list them',
+        withoutFlags: 'reload the page to list the current items',
+      })
 }
 
 /**
@@ -238,18 +247,26 @@ function countsAsAllowed({ situation, choices }: ListedItem, verb: ChoiceVerb, r
 function rejectForbidden({ title, facts, parts, choices }: ListedItem, id: string): void {
   const tried = facts.find((one) => one.kind === 'rule-against-guarantee')
   if (tried !== undefined && !verbsOf({ choices }).includes('allow'))
-    throw badRequest(
-      `--allow ${id}: its rule would let ${tried.client} reach ${tried.server} on ${tried.ports}, against the guarantee '${tried.guarantee}'; an exception needs --except`,
+    throw refuseFlag(
+      `--allow ${id}`,
+      `its rule would let ${tried.client} reach ${tried.server} on ${tried.ports}, against the guarantee '${tried.guarantee}'`,
+      {
+        withFlags: 'an exception needs --except',
+        withoutFlags: 'make an exception to the guarantee first',
+      },
     )
   const fact = facts.find((one) => one.kind === 'against-guarantee' || one.kind === 'new-pod-against-guarantee')
   if (fact === undefined || parts.length > 0) return
   if (fact.kind === 'new-pod-against-guarantee')
-    throw badRequest(
-      `--allow ${id}: the rule for ${title} would also select a new pod with the labels of the guarantee '${fact.guarantee}'; its item prints the exception to state first`,
+    throw refuseFlag(
+      `--allow ${id}`,
+      `the rule for ${title} would also select a new pod with the labels of the guarantee '${fact.guarantee}'; its item prints the exception to state first`,
     )
-  throw badRequest(
-    `--allow ${id}: ${title} is against the guarantee '${fact.guarantee}'; the only exception is --allow with a narrower pattern${fact.exception === null ? '' : `, such as '${fact.exception}'`}`,
-  )
+  const example = fact.exception === null ? '' : `, such as '${fact.exception}'`
+  throw refuseFlag(`--allow ${id}`, `${title} is against the guarantee '${fact.guarantee}'`, {
+    withFlags: `the only exception is --allow with a narrower pattern${example}`,
+    withoutFlags: `to make an exception, allow a narrower pattern${example}`,
+  })
 }
 
 /**
@@ -260,9 +277,10 @@ function rejectUnwritable({ assessment }: Listing, item: ListedItem, id: string)
   const need = needOfId(assessment, id)
   if (need === undefined || item.kind !== 'unseen' || item.adds !== undefined) return
   const { why } = assessment.verdictOf(need)
-  throw badRequest(
-    `--allow ${id}: no rule can be written for ${needTitle(need)}, because ${why}; --allow ${item.id} accepts that the files may cut it off`,
-  )
+  throw refuseFlag(`--allow ${id}`, `no rule can be written for ${needTitle(need)}, because ${why}`, {
+    withFlags: `--allow ${item.id} accepts that the files may cut it off`,
+    withoutFlags: 'its question lets you accept that the files may cut it off',
+  })
 }
 
 /** Returns the stored decision for an id, or for another id of the same connection. */

@@ -2,7 +2,7 @@
 
 import { isGlob } from '#base/glob'
 import { canAllowNames, canAllowPortRanges, policySupportOf } from '#diagnosis/context/platform/plugin-view'
-import { badRequest } from '#diagnosis/context/query-error'
+import { badRequest, FlagError, refuseFlag } from '#diagnosis/context/query-error'
 import { canHaveName } from '#objects/model/name-policy'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { denyPoliciesInFiles } from '#policies/assessment/enforced-guarantees'
@@ -129,25 +129,29 @@ function resolve(
   const find = (own: StatedPattern['verb']): StatedPattern | undefined =>
     patternsWith(assessment, own).find((one) => one.text === text)
   const [allowed, guarantee] = [find('allow'), find('deny')]
-  if (verb === 'deny' && allowed !== undefined)
-    throw badRequest(
-      `${flag} conflicts with ${allowed.places.join(' and ')}, which allows it; undo that with --remove first`,
+  if (verb === 'deny' && allowed !== undefined) {
+    const conflict = `conflicts with ${allowed.places.join(' and ')}, which allows it`
+    throw new FlagError(
+      `${flag} ${conflict}; undo that with --remove first`,
+      `the guarantee ${conflict}; remove that connection first`,
     )
+  }
   // To remove the rules that violate a guarantee does not lift it.
   const enforcesGuarantee =
     verb === 'remove' &&
     guarantee !== undefined &&
     findExample(populationOf(assessment), { pattern, exceptions: [] }).kind !== 'none'
   if (verb !== 'deny' && guarantee !== undefined && !enforcesGuarantee)
-    throw badRequest(
-      `${flag}: no decision accepts or lifts a guarantee; allow a narrower pattern, or delete ${guarantee.places.join(' and ')}`,
+    throw refuseFlag(
+      flag,
+      `no decision accepts or lifts a guarantee; allow a narrower pattern, or delete ${guarantee.places.join(' and ')}`,
     )
   const removed = verb === 'remove' ? (allowed ?? find('except')) : undefined
   if (removed !== undefined) return removed
   rejectUnknownNames(populationOf(assessment), pattern, option)
   if (verb === 'remove') return statePattern({ verb: 'allow', pattern })
   const problem = verb === 'allow' ? whyUnwritable(assessment, pattern) : undefined
-  if (problem !== undefined) throw badRequest(`${flag}: ${problem}`)
+  if (problem !== undefined) throw refuseFlag(flag, problem)
   return allowed ?? guarantee ?? statePattern({ verb, pattern })
 }
 
@@ -204,7 +208,7 @@ function adviceForGlob(inventory: PodInventory, pattern: Pattern): string {
   )
   return client === undefined || server === undefined
     ? 'allow it for each namespace, or name a label, as in */KEY=VALUE'
-    : `a label selects the same workloads, and future pods too: --allow '${printPattern({ ...pattern, client, server })}'`
+    : `a label selects the same workloads, and future pods too, so allow '${printPattern({ ...pattern, client, server })}'`
 }
 
 /** The end with one label that every pod of these workloads has, and no other workload. */

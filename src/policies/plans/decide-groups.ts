@@ -1,6 +1,6 @@
 /** States and withdraws groups: stores their lines, and notes them in the lines of their members. */
 
-import { badRequest } from '#diagnosis/context/query-error'
+import { badRequest, refuseWithAdvice } from '#diagnosis/context/query-error'
 import type { AccessEnd } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
 import { accessSides, groupsOfLine } from '#policies/access/access-line'
@@ -155,8 +155,12 @@ function rejectUnknownMembers(assessment: ClusterAssessment, removed: readonly L
   )
   const lost = permits.find(({ facts }) => facts.lacksMember && isOfRemoved(facts))
   if (lost === undefined) return
-  throw badRequest(
-    `no file was changed, because the input lacks a workload of ${lost.facts.title}, which an earlier release has stored only for its group; add its objects or flows, or remove the group's rule first with --remove and its pattern`,
+  throw refuseWithAdvice(
+    `no file was changed, because the input lacks a workload of ${lost.facts.title}, which an earlier release has stored only for its group`,
+    {
+      withFlags: "add its objects or flows, or remove the group's rule first with --remove and its pattern",
+      withoutFlags: "add its objects or flows, or remove the group's rule first",
+    },
   )
 }
 

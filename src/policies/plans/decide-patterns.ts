@@ -1,7 +1,7 @@
 /** Applies the decisions that are patterns: stores their lines, and writes or removes their rules. */
 
 import { isGlob } from '#base/glob'
-import { badRequest } from '#diagnosis/context/query-error'
+import { refuseFlag } from '#diagnosis/context/query-error'
 import { directions } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isMissing, namespacesOfPattern } from '#policies/assessment/judge-guarantees'
@@ -72,7 +72,7 @@ export function decidePatterns(
     const old = current()
     const written = writePattern(old, stated, assess)
     if (written.problem !== undefined)
-      throw badRequest(`--allow '${stated.text}': no file was changed, because its rules would ${written.problem}`)
+      throw refuseFlag(`--allow '${stated.text}'`, `no file was changed, because its rules would ${written.problem}`)
     take(written)
     if (added.includes(stated)) take(editDecisions(workspace, questionLines(old, stated.pattern)))
   }

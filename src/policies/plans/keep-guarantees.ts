@@ -1,6 +1,6 @@
 /** Tests an edit against the guarantees. A write and the listing of its choice share this test. */
 
-import { badRequest } from '#diagnosis/context/query-error'
+import { refuseWithAdvice } from '#diagnosis/context/query-error'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { findAddedViolation, judgeGuarantee } from '#policies/assessment/judge-guarantees'
 import { patternsWith } from '#policies/decisions/stated-patterns'
@@ -46,7 +46,11 @@ export function rejectBrokenGuarantees(before: Pick<ClusterAssessment, 'policyIn
   const broken = findBrokenGuarantee(before, after)
   if (broken === undefined) return
   const { client, server, ports } = describeExample(broken.example)
-  throw badRequest(
-    `no file was changed, because the edit would let ${client} reach ${server} on ${ports}, against the guarantee '${broken.guarantee.text}'; an exception needs --except, or --allow with a pattern that is narrower at both ends`,
+  throw refuseWithAdvice(
+    `no file was changed, because the edit would let ${client} reach ${server} on ${ports}, against the guarantee '${broken.guarantee.text}'`,
+    {
+      withFlags: 'an exception needs --except, or --allow with a pattern that is narrower at both ends',
+      withoutFlags: 'make an exception to the guarantee, or allow a pattern that is narrower at both ends',
+    },
   )
 }

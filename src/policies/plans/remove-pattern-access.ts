@@ -2,7 +2,7 @@
 
 import { didYouMean } from '#base/closest-name'
 import { printRef } from '#base/finding'
-import { badRequest } from '#diagnosis/context/query-error'
+import { refuseFlag } from '#diagnosis/context/query-error'
 import { type Access, type AccessEnd, accessIn } from '#policies/access/access'
 import { accessOf, type RuleAccess } from '#policies/access/access-of'
 import { printAccess } from '#policies/access/access-text'
@@ -51,8 +51,9 @@ export function removePatternAccess(
       text,
       patternsWith(before, 'allow').map((one) => one.text),
     )
-    throw badRequest(
-      `${flag}: the decisions have no such pattern, and the files allow none of its connections${hint ?? ''}`,
+    throw refuseFlag(
+      flag,
+      `the decisions have no such pattern, and the files allow none of its connections${hint ?? ''}`,
     )
   }
   const withdrawn = accessToWithdraw(before, pattern)
@@ -77,7 +78,7 @@ export function removePatternAccess(
     checkEdit(viewOf(before, name), viewOf(after, name), withdrawn),
   )
   const problem = unchosen ? `deleting its rules would ${unchosen.effect}` : problemOfRemoval(before, after, pattern)
-  if (problem !== undefined) throw badRequest(`${flag}: no file was changed, because ${problem}`)
+  if (problem !== undefined) throw refuseFlag(flag, `no file was changed, because ${problem}`)
   return edited
 }
 
@@ -126,7 +127,7 @@ function problemOfRemoval(before: ClusterAssessment, after: ClusterAssessment, p
       .filter((name) => isHeld(after, name))
       .flatMap((name) => accessOfParts(after.workspace, servingParts(viewOf(after, name), pattern)))
     if (wider !== undefined)
-      return `deleting its rules would also close ${printAccess(wider)} in ${printRef(wider.policy)}; pass a pattern that includes this, or edit the policy by hand`
+      return `deleting its rules would also close ${printAccess(wider)} in ${printRef(wider.policy)}; remove a pattern that includes this, or edit the policy by hand`
     const { client, server } = describeExample(left.example)
     return `${client} would still reach ${server}, which portolan policy eval explains; close its namespace, or edit the policy by hand`
   }

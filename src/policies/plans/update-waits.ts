@@ -1,6 +1,6 @@
 /** `--ask` allows an item and stores a dated line for it. Any other decision about it ends that wait. */
 
-import { badRequest } from '#diagnosis/context/query-error'
+import { badRequest, FlagError, refuseFlag } from '#diagnosis/context/query-error'
 import { namespacesOfLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isHeld } from '#policies/assessment/namespace-view'
@@ -30,7 +30,7 @@ import { withAnswers, withoutAnswers, withWaits } from './wait-lines'
 export function withAskedAllowed<Given extends Choices>(choices: Given): Given {
   const { ask = [], allow = [] } = choices
   for (const id of ask) {
-    if (!/^[\da-f]{8}$/.test(id)) throw badRequest(`--ask ${id}: expected the id of an item or of a question`)
+    if (!/^[\da-f]{8}$/.test(id)) throw refuseFlag(`--ask ${id}`, 'expected the id of an item or of a question')
     const other = choiceVerbs.find((verb) => choices[verb]?.includes(id))
     if (other !== undefined) throw badRequest(`--ask ${id} conflicts with --${other} ${id}; remove one of them`)
   }
@@ -45,12 +45,12 @@ export function askedItem(review: Listing, id: string): ListedItem {
   if (canWait(item) || item.situation.kind === 'connection-waiting') return item
   const around = item.facts.find((fact) => fact.kind === 'inside-denial')
   if (around !== undefined)
-    throw badRequest(
-      `--ask ${id}: you blocked ${around.denial}, so ${item.title} cannot wait; allow it with --allow ${id}`,
-    )
-  throw badRequest(
-    `--ask ${id}: only the narrow rule of a connection can wait for its owner, so ${item.title} takes its listed flags`,
-  )
+    throw refuseFlag(`--ask ${id}`, `you blocked ${around.denial}, so ${item.title} cannot wait`, {
+      withFlags: `allow it with --allow ${id}`,
+      withoutFlags: 'allow it instead',
+    })
+  const problem = `only the narrow rule of a connection can wait for its owner, so ${item.title}`
+  throw new FlagError(`--ask ${id}: ${problem} takes its listed flags`, `${problem} takes only its listed answers`)
 }
 
 /** Removes the answered `wait` lines, and adds those of `--ask`. `before` is the review on which the user decided. */

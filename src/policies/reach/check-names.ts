@@ -5,7 +5,7 @@ import { isGlob, matchesGlob } from '#base/glob'
 import { printIp } from '#base/ip'
 import { hasPort } from '#base/port-range'
 import { joinWithLimit } from '#base/text'
-import { QueryError } from '#diagnosis/context/query-error'
+import { FlagError } from '#diagnosis/context/query-error'
 import type { KnownService } from '#flows/directory'
 import { dnsPort } from '#flows/identify-peer'
 import { backendPortNumbers, backendsOf } from '#flows/service-backends'
@@ -28,7 +28,8 @@ export function rejectUnknownNames(known: Known, pattern: Pattern, source: strin
     podEndsOf(pattern)
       .map((end) => problemOfEnd(known, end))
       .find((one) => one !== undefined) ?? problemOfServer(known.inventory, pattern)
-  if (problem !== undefined) throw new QueryError('usage.not-found', `${source} '${printPattern(pattern)}': ${problem}`)
+  if (problem !== undefined)
+    throw new FlagError(`${source} '${printPattern(pattern)}': ${problem}`, problem, 'usage.not-found')
 }
 
 /** Returns why a guarantee would hold only because it names nothing. */

@@ -45,10 +45,10 @@ function unlistedWaitNotes({ decisions, namespace, workspace }: Assessed): reado
     return !decisions.waits.some((wait) => wait.id === waitId) && !decisions.byId.has(id)
   }
   const unlisted = linesWithEndIn(decisions.access.lines, namespace).filter(isUnlisted)
-  return [...groupBy(unlisted, ({ id }) => id)].map(([id, [{ title }]]) =>
+  return [...groupBy(unlisted, ({ id }) => id)].map(([, [{ title }]]) =>
     reviewFinding('review.lines-differ', {
       message: `${title} waits in ${accessFile}, but not in ${decisionsFile}, so it stays allowed for good`,
-      hint: `decide it with --allow ${id} or --deny ${id}`,
+      hint: 'decide it with portolan policy allow or portolan policy block',
     }),
   )
 }

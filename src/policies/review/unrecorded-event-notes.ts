@@ -88,7 +88,7 @@ function idleReplicaPorts(view: Assessed): readonly Finding[] {
     const list = [...new Set(ports)].join()
     return reviewFinding('review.weak-evidence', {
       message: `the replicas of ${group ? pods : need.target.title} cannot reach each other on ${list}, which their headless Service lists and they have not used`,
-      hint: `if a replica needs that to join or to recover, add ${shellCommand`--allow ${`${pods} -> ${pods}:${list}`}`}`,
+      hint: `if a replica needs that to join or to recover, allow the pattern ${shellCommand`${`${pods} -> ${pods}:${list}`}`}`,
     })
   })
 }
@@ -105,7 +105,7 @@ function unrecordedJobs({ context, inventory, namespace }: Assessed): readonly F
   return [
     reviewFinding('review.weak-evidence', {
       message: `the record has no run of ${joinWithLimit([...new Set(jobs.map(printOwner))], 3)}, so the calls of another run can fail`,
-      hint: 'state its calls with --allow PATTERN, or start a trial of the namespace before it runs again',
+      hint: 'allow its calls with portolan policy allow, or start a trial of the namespace before it runs again',
     }),
   ]
 }

@@ -53,7 +53,7 @@ export function judgeDeployed(
 }
 
 const effectsOfPolicy = {
-  Cluster: "the client can arrive with the address of any node, which needs --allow 'nodes -> SERVER:PORT'",
+  Cluster: "the client can arrive with the address of any node, so you must allow 'nodes -> SERVER:PORT'",
   Local:
     'the clients behind a node arrive with their own addresses, which needs a rule for its loadBalancerSourceRanges or for any client',
 }

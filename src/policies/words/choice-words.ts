@@ -61,7 +61,7 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
     case 'block-unless-admitted':
       return 'Mark it as unwanted, and add no rule. It fails unless an existing rule happens to admit it.'
     case 'block-by-removing-rule':
-      return 'Block it, and delete the wide rule. The other connections of that rule come back as questions.'
+      return 'Block it, and delete the permissive rule. The other connections of that rule come back as questions.'
     case 'mark-unwanted':
       return 'Mark it as unwanted. It keeps working until you remove the rule, which is the next question.'
     case 'add-certain-rule':
@@ -157,7 +157,7 @@ export function wordRisk(risk: Risk): string {
     case 'overlaps-guarantee':
       return `The edit can be refused, because a guarantee forbids a part of the pattern: never ${risk.guarantee}`
     case 'overrides-exception':
-      return `It opens ${risk.range}, which a rule lists under except. To keep that range blocked, pass --never '${risk.guarantee}' instead.`
+      return `It opens ${risk.range}, which a rule lists under except. To keep that range blocked, state this guarantee instead: never ${risk.guarantee}`
     case 'undone-by-wide-rule':
       return `The network plugin cannot filter by name. To keep it blocked, allow ${joinWithLimit(risk.servers, 3)} only by address.`
     case 'undone-by-name-rule':

@@ -11,7 +11,6 @@ import { type CardAnswer, decisionsOf, wordQuestion } from '#policies/words/ques
 import { addressesOfRow, type RowWords, wordRow } from '#policies/words/row-words'
 import { type Mark, marksOf } from './mark-row'
 import type { SeenQuestion } from './prove-session'
-import { wordForPage } from './word-for-page'
 
 export type InboxRow = Omit<RowWords, 'days'> & {
   /** The ids of its items. */
@@ -50,7 +49,6 @@ export function describeRow(question: Question, row: QuestionRow, digests: Diges
   const [client = null, otherClient] = clientsOf(items)
   return {
     ...words,
-    risks: words.risks.map(wordForPage),
     notes: [...words.notes, ...fixesOf(question, row)],
     client: otherClient === undefined ? client : null,
     marks: marksOf(row),
@@ -86,8 +84,7 @@ function sumTraffic(recorded: readonly RecordedTraffic[]): InboxRow['traffic'] {
 }
 
 export function describeAnswer(answer: CardAnswer, digests: Digests): InboxAnswer {
-  const { letter, text, isProposed } = answer
-  const risks = answer.risks.map(wordForPage)
+  const { letter, text, risks, isProposed } = answer
   const decisions = decisionsOf(answer).map(({ item, ...decision }) => ({
     ...decision,
     saw: { id: item, digest: digests.get(item) ?? '' },

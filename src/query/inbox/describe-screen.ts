@@ -23,7 +23,7 @@ import { listStages, type NamespaceRow } from './list-stages'
 import { listTeams, type WaitingTeam } from './list-teams'
 import { onlyDirectionOf, type Proven, printScope } from './prove-session'
 import { type Replay, replayBlocked } from './replay-blocked'
-import { wordFieldsForPage } from './word-for-page'
+import { withPageHints } from './with-page-hints'
 
 export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'lacksWorkloads' | 'hasFiles' | 'isCluster'> & {
   readonly verdict: string
@@ -99,7 +99,7 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
     summary: layOutSummaryFields(review, { isWide: true, namesFlags: false, command }),
     warnings: [
       ...findings.flatMap((one) => field('Input', wordFinding(one))),
-      ...wordFieldsForPage(layOutFindings(review, false)),
+      ...layOutFindings({ ...review, reports: reports.map(withPageHints) }, false),
     ],
     apply: [
       ...(plan === undefined ? [] : layOutApplyPlan(plan, review.isSavedRecord)),

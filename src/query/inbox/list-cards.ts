@@ -31,7 +31,6 @@ import { namespacesOf } from './list-questions'
 import { type Mark, marksOf } from './mark-row'
 import { digestsOf, type SeenQuestion } from './prove-session'
 import { releaseDaysOf } from './release-days'
-import { wordForPage } from './word-for-page'
 
 export type InboxCard = {
   readonly id: string
@@ -156,7 +155,7 @@ function factsForBrowser(facts: readonly FactLine[], reviewCommand: string): rea
     const hasOnlyFlags = fact.command?.startsWith('-') === true
     return {
       ...fact,
-      text: withoutFlags ?? wordForPage(fact.text),
+      text: withoutFlags ?? fact.text,
       ...(hasOnlyFlags && { command: `${reviewCommand} ${fact.command}` }),
     }
   })

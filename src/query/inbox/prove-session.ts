@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
+import { FlagError } from '#diagnosis/context/query-error'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Choices } from '#policies/plans/choose-items'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -10,7 +11,6 @@ import type { ClusterReview } from '#policies/review/review-cluster'
 import { titleOfDecision } from '#policies/store/decisions'
 import { digestOf } from '#policies/store/item-id'
 import { choicesOf, type GivenDecision, proveBatch } from '#query/review/given-decisions'
-import { wordForPage } from './word-for-page'
 
 export type ClosingScope = {
   readonly start?: readonly string[] | undefined
@@ -113,10 +113,9 @@ function proveRound(
     return { round, index: outdated, message: 'its connections have changed since you decided, so read it again' }
   const proof = proveBatch(decisions, (some) => decide({ ...choicesOf(some), ...scope }, earlier.reviews))
   if (proof.kind === 'refused') {
-    const { verb, id } = proof.decision
-    // The message of the command line starts with the flag, and the page names the decision itself.
-    const message = proof.message.replace(`--${verb} '${id}': `, '').replace(`--${verb} ${id}: `, '')
-    return { round, index: decisions.indexOf(proof.decision), message: wordForPage(message) }
+    const { decision, error } = proof
+    const message = error instanceof FlagError ? error.withoutFlags : error.message
+    return { round, index: decisions.indexOf(decision), message }
   }
   const [review] = proof.result
   return {

@@ -117,7 +117,7 @@ function nameOfFlag({ verb, id, isEnforced }: GivenDecision): string {
 export type Proof<Decision, Result> =
   | { readonly kind: 'proven'; readonly result: Result }
   /** The review takes all decisions before this one. */
-  | { readonly kind: 'refused'; readonly decision: Decision; readonly message: string }
+  | { readonly kind: 'refused'; readonly decision: Decision; readonly error: QueryError }
 
 /**
  * Returns the result of all decisions, or the one that is refused.
@@ -146,5 +146,5 @@ export function proveBatch<Decision, Result>(
   }
   const decision = decisions[refused - 1]
   invariant(decision !== undefined, 'a refused batch has a decision')
-  return { kind: 'refused', decision, message: error.message }
+  return { kind: 'refused', decision, error }
 }

@@ -1,6 +1,6 @@
 /** Replaces the id of a table by the choices of its rows. A flag for one of its items makes that row differ. */
 
-import { badRequest } from '#diagnosis/context/query-error'
+import { FlagError, refuseFlag } from '#diagnosis/context/query-error'
 import { type AnswerVerb, answerVerbs } from '#policies/items/choices'
 import type { Choices } from '#policies/plans/choose-items'
 import { answersOf, isTableId, type Question, type QuestionItem } from './question'
@@ -23,7 +23,11 @@ export function expandAnswers<Given extends Choices>(choices: Given, questions: 
     if (!isTableId(id)) return [{ verb, id }]
     const possible = answers.filter((answer) => answer.id === id)
     const answer = possible.find((one) => one.verb === verb)
-    if (answer === undefined) throw badRequest(`--${verb} ${id}: ${whyRefused(possible.map((one) => one.verb))}`)
+    if (answer === undefined)
+      throw refuseAnswer(
+        `--${verb} ${id}`,
+        possible.map((one) => one.verb),
+      )
     const taken = answer.picks.flatMap(({ item, choice }) => (hasOwnFlag(item) ? [] : choice))
     const reason = reasons.get(id)
     if (reason !== undefined) for (const choice of taken) reasons.set(choice.id, reason)
@@ -33,8 +37,12 @@ export function expandAnswers<Given extends Choices>(choices: Given, questions: 
   return { ...choices, allow: idsOf('allow'), deny: idsOf('deny'), remove: idsOf('remove'), ask: idsOf('ask'), reasons }
 }
 
-function whyRefused(verbs: readonly AnswerVerb[]): string {
-  return verbs.length === 0
-    ? 'no question has this id, because it was answered or its rows have changed; run the review without decisions to list them'
-    : `this id takes ${verbs.map((verb) => `--${verb}`).join(' or ')}`
+function refuseAnswer(flag: string, verbs: readonly AnswerVerb[]): FlagError {
+  if (verbs.length === 0)
+    return refuseFlag(flag, 'no question has this id, because it was answered or its rows have changed', {
+      withFlags: 'run the review without decisions to list them',
+      withoutFlags: 'reload the page to list the current questions',
+    })
+  const flags = verbs.map((verb) => `--${verb}`).join(' or ')
+  return new FlagError(`${flag}: this id takes ${flags}`, 'this question takes only its listed answers')
 }
