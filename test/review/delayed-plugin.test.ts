@@ -29,6 +29,17 @@ describe('before the apply', () => {
     expect((await closedData(edit)).first).not.toContain(warning)
   })
 
+  test('a run whose pod is gone does not count against a job that is known to wait', async () => {
+    const { read, write, run } = await closedData(withRun('backup-1', '2027-01-01T02:59:50Z'))
+    const flows = read('before.jsonl')
+    const call = JSON.parse(flows.trim().split('\n')[1])
+    const nextRun = later(call, 3600, { pod: { ...call.pod, name: 'backup-2', address: '10.244.1.22' } })
+    write('two-runs.jsonl', `${flows}${JSON.stringify(nextRun)}\n`)
+    const { out } = await run('policy review ./policies -n data --from ./cluster.yaml --flows ./two-runs.jsonl')
+    expect(out).toMatch(/^READY/)
+    expect(unwrapped(out)).not.toContain(warning)
+  })
+
   test.each([
     ['data/cronjob/backup', 'This trial does not help with that'],
     ['-n data', 'A trial cannot show that'],
