@@ -30,7 +30,7 @@ export const sectionHeadings: Readonly<Record<ReviewSection, string>> = {
   unseen: 'Not in the record',
   usual: 'Usual',
   elsewhere: 'Only in the other cluster',
-  wide: 'Wide rules',
+  wide: 'Permissive rules',
   unused: 'Unused rules',
   unmatched: 'Patterns that match nothing',
   fragile: 'Rules that may break later',

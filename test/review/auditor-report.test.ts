@@ -36,7 +36,7 @@ test('an accepted risk is a sentence with its date', async () => {
 
   const { out } = await review('-o', 'md')
 
-  expect(rowOf(out, '| A wide rule admits library/notify → the internet:443.')).toContain(today)
+  expect(rowOf(out, '| A permissive rule admits library/notify → the internet:443.')).toContain(today)
 })
 
 test('a rule for the internet adds no pair that policy eval denies', async () => {

@@ -16,7 +16,7 @@ describe('a day on which nothing changed', () => {
 
     expect(code).toBe(0)
     expect(out.trimEnd().split('\n').length).toBeLessThanOrEqual(12)
-    expect(inOneLine(out)).toContain('Standing 3 wide rules and 50 unused rules')
+    expect(inOneLine(out)).toContain('Standing 3 permissive rules and 50 unused rules')
     expect(out).not.toContain('Still wide')
     expect(out).toContain('portolan policy verify')
   })

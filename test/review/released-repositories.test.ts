@@ -67,7 +67,7 @@ test.each([
   const { review, reach } = open('0.10.0/waits', shop)
   expect((await review()).out).toContain('shop/db:5432 is allowed until team shop answers (20 days left)')
   expect(await review(flag, 'febf6d34')).toMatchObject({ code: 0 })
-  expect((await review()).out).not.toMatch(/^(?:Waiting|Wide rules)/m)
+  expect((await review()).out).not.toMatch(/^(?:Waiting|Permissive rules)/m)
   expect(await reach('shop/web -> shop/db:5432')).toMatch(verdict)
 })
 
@@ -79,7 +79,7 @@ test('a group of 0.10.0 outlasts the first write, and its members keep their acc
   )
   const { out } = await review()
   expect(out).toMatch(/^Group +storage\/app=disk/m)
-  expect(out).not.toContain('Wide rules')
+  expect(out).not.toContain('Permissive rules')
   expect((await review('--remove', 'storage/app=disk')).out).not.toMatch(/^Group /m)
   expect(await reach('storage/provisioner -> storage/disk-1:6800')).toMatch(/^ALLOWED/)
 })

@@ -24,7 +24,7 @@ export const reviewFindings = {
   },
   'review.opens-widely': {
     severity: 'warning',
-    meaning: 'A change adds a wide rule or an open namespace. Without a record, that does not affect the status.',
+    meaning: 'A change adds a permissive rule or an open namespace. Without a record, that does not affect the status.',
     fix: 'Narrow the rule. To fail such changes, state a guarantee with --never PATTERN.',
   },
   'review.misnamed-decisions': {

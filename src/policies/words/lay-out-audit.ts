@@ -161,7 +161,7 @@ function rowsOfRisks({ risks, acceptedRules }: Audit): readonly (readonly string
     dates: rule.date === undefined ? [] : [rule.date],
   }))
   return [
-    ...(ofRules.length === 0 ? [] : [rowOfRisks(ofRules, (names) => `a wide rule admits ${names}`)]),
+    ...(ofRules.length === 0 ? [] : [rowOfRisks(ofRules, (names) => `a permissive rule admits ${names}`)]),
     ...[...groupBy(risks, ({ kind }) => kind)].map(([kind, same]) =>
       rowOfRisks(same, kind === 'other' ? (names) => `a person accepted the finding about ${names}` : riskWords[kind]),
     ),

@@ -95,7 +95,7 @@ function layOutStanding(review: Review, optional: readonly AnyItem[], warnings: 
   )
   const counts = [
     [patterns.guarantees.length, 'guarantee'],
-    [wide.length + baselines.length, 'wide rule'],
+    [wide.length + baselines.length, 'permissive rule'],
     [review.waiting.length, 'waiting connection'],
     [accepted.reduce((sum, { subjects }) => sum + subjects.length, 0), 'accepted risk'],
     ...ofItems,
