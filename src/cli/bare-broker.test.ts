@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { runWords } from '../../test/support/run-words'
 import { expandBareBroker } from './bare-broker'
 
 const expand = (line: string, url: string): string => expandBareBroker(line.split(' '), url).join(' ')
@@ -15,3 +16,8 @@ test.each(['check --broker https://other/base', 'check --broker other:8090/', 'c
   '%s is unchanged',
   (line) => expect(expand(line, 'http://broker:1')).toBe(line),
 )
+
+test('the help shows that the URL is optional', async () => {
+  const { out } = await runWords(['policy', 'review', '--help'])
+  expect(out.replaceAll(/\s+/g, ' ')).toContain('--broker [url] Read flows from this broker; without a URL, find')
+})

@@ -2,7 +2,7 @@
 
 import { Command, CommanderError, Option } from 'commander'
 import { badArgument } from '#base/failure'
-import { expandBareBroker, localBroker, namesNoBroker } from './bare-broker'
+import { expandBareBroker, localBroker, namesNoBroker, optionTerm } from './bare-broker'
 import type { AddCommand, ExitCode } from './command'
 import { commandHelp, shortenHelp } from './command-help'
 import { loadCommands } from './commands'
@@ -69,7 +69,7 @@ export function buildProgram(
       writeErr: io.err,
       outputError: (text, write) => write(text.replace(/^error:/, 'portolan:')),
     })
-    .configureHelp({ helpWidth: 80, minWidthToWrap: 20, subcommandTerm: (command) => command.name() })
+    .configureHelp({ helpWidth: 80, minWidthToWrap: 20, subcommandTerm: (command) => command.name(), optionTerm })
   program.helpInformation = printMainHelp
   const runOn = (other: Io, argv: readonly string[]): Promise<ExitCode> => runPortolan(argv, other)
   for (const add of commands) add(program, { io, end, runOn, commandWords })

@@ -237,3 +237,15 @@ describe('a policy that Cilium rejects', () => {
     expect(await repository(head, base).compare()).toMatchObject(expected)
   })
 })
+
+test('a directory with only policies gets an error that names the missing input, and --from supplies it', async () => {
+  const { run, write } = statedCluster({ workloads: [], calls: [] })
+  write('network/policies.yaml', closed)
+  write('apps/workloads.yaml', workloads)
+  const { code, err } = await run('policy', 'review', './network')
+  expect(code).toBe(2)
+  expect(err).toMatch(/needs the workloads .* has no manifest of a Deployment.*--context NAME.*--from PATH/s)
+  expect((await run('policy', 'review', './network', '--from', './apps')).out).toMatch(
+    /^UNKNOWN +No traffic was checked/,
+  )
+})

@@ -26,7 +26,7 @@ export type FlowSourceFlags = {
 
 export function addFlowSourceOptions(
   command: Command,
-  brokerHelp = 'Read flows from this broker',
+  brokerHelp = 'Read flows from this broker; without a URL, find the broker in your cluster',
   sinceHelp = 'With --broker: start time, or an age such as 24h',
 ): Command {
   return command

@@ -28,7 +28,7 @@ type ReviewCall = Partial<Pick<PrintSetting, 'listsUsual' | 'write'>> & {
 
 const commonTasks = `Common tasks:
   Write default deny from recorded traffic, one question at a time
-    portolan policy review DIR -A --start all --broker URL -i
+    portolan policy review DIR -A --start all --broker -i
   Check a pull request
     portolan policy review DIR --base BASE_DIR
   Allow or block one connection

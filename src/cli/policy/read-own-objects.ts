@@ -20,8 +20,10 @@ export async function readOwnObjects(
 ): Promise<{ readonly objects: LoadedObjects; readonly doubts: readonly string[] }> {
   const trees = base === undefined ? undefined : await pairTrees(base, directory)
   const path = trees?.base.directory ?? directory
-  const remedy = 'name the directory of your manifests, or add --context, --from, --broker or --flows'
-  if (!isDirectory(path)) throw badArgument(`${path} is not a directory; ${remedy}`)
+  if (!isDirectory(path))
+    throw badArgument(
+      `${path} is not a directory; name the directory of your manifests, or add --context, --from, --broker or --flows`,
+    )
   const { value: cluster, findings } = await readFrom([path], {
     charts,
     download,
@@ -35,7 +37,14 @@ export async function readOwnObjects(
     .map(({ origin, message, hint }) => `${origin ? `${origin.file}: ` : ''}${message}${hint ? `; ${hint}` : ''}`)
   if (cluster.pods.size + cluster.workloads.size === 0)
     throw badArgument(
-      [`${path} has no workload`, ...doubts, ...[...cluster.gaps.keys()].slice(0, 3), remedy].join('\n'),
+      [
+        `the review needs the workloads that the policies select, and the directory '${path}' has no manifest of a Deployment or another workload`,
+        ...doubts,
+        ...[...cluster.gaps.keys()].slice(0, 3),
+        'To read the workloads from your cluster, add --context NAME.',
+        'To read them from manifests in another directory, add --from PATH.',
+        'To review recorded traffic, add --broker or --flows FILE.',
+      ].join('\n'),
     )
   return { objects: { cluster, findings, namespace: 'default' }, doubts }
 }
