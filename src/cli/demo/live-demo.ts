@@ -18,8 +18,8 @@ import { recordMicros, replaySample } from './play-sample'
 
 type LiveOptions = DemoBrokerOptions & { readonly directory: string; readonly isLarge: boolean }
 
-const smallHints =
-  'The record has two weeks of 12 namespaces, and an intruder. Choose Review to close the cluster. Problems has five other faults.'
+const smallHints = `The sample has two weeks of traffic in 12 namespaces, and an intruder. Open the Review page to write its policies.
+The Problems page lists five unrelated faults that you can diagnose.`
 const largeHints =
   'The cluster has 200 workloads. Above its map are two failing connections, and three other changes in its traffic.'
 
