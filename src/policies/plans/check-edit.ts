@@ -13,11 +13,15 @@ import { accessOf } from '#policies/access/access-of'
 import { printAccess, printAccessSet } from '#policies/access/access-text'
 import { beyond } from '#policies/access/beyond'
 import { asMemberOf } from '#policies/access/subtract-pods'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { isDeniedToGroup } from '#policies/assessment/group-rules'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { rulesServingIn } from '#policies/assessment/written-rules'
+import { allowedLinesOfNeed, rulesServingIn } from '#policies/assessment/written-rules'
 import { gate } from '#policies/final/gate'
 import type { GatedLines } from '#policies/final/gate-denials'
 import { findAdmittedDenial } from '#policies/final/gate-denials'
+import { statedCallOf } from '#policies/needs/group-calls'
+import type { Need } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Permit } from '#policies/store/permits'
 import { joinLines, keyOfPermit, linesOfPermits } from '#policies/store/permits'
@@ -137,4 +141,11 @@ function describeIndirect({ isOpened, direction, subject, peer, ports, protocol 
   const connection = `${client.title} → ${server.title}:${printPortRange(ports, '-')}/${protocol}`
   const effect = `also ${isOpened ? 'open' : 'close'} the ${direction} of ${connection}; edit the policy by hand`
   return { effect, isOpened, direction, owner: subject.owner }
+}
+
+/** True if a need has only passed through its group's rule, which a stored denial narrows. After a merge, the next write does that. */
+export function losesRuleOfGroup(before: ClusterAssessment, need: Need): boolean {
+  return (
+    statedCallOf(need) !== undefined && isDeniedToGroup(before, need) && allowedLinesOfNeed(before, need).length === 0
+  )
 }

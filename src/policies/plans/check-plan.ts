@@ -25,7 +25,7 @@ import { type GroupCall, isRecorded, keyOfServerPort, type Need, needTitle, owne
 import { isMember } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Obstacle } from '#policies/standing/judge-need'
-import { checkEdit } from './check-edit'
+import { checkEdit, losesRuleOfGroup } from './check-edit'
 import type { ChosenRules } from './choose-rules'
 import { withdrawParts } from './withdraw-rules'
 
@@ -204,6 +204,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
             isBetweenEnds(before, denial, need, statedGroupsOf(need)) && hasPort(portRangeOfDenial(denial), need.port),
         ) ||
         losesGroupRule(need) ||
+        losesRuleOfGroup(before.assessment, need) ||
         becomesQuestion(need) ||
         losesWideRule(need) ||
         losesAnnouncedRule(need) ||

@@ -16,6 +16,7 @@ import {
   viewOf,
 } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
+import { isDeniedByUser, wasRemoved } from '#policies/decisions/decided-needs'
 import { idOfAccess } from '#policies/decisions/ids'
 import { accessOfNeed } from '#policies/items/chosen-access'
 import { removableLaterObstacles } from '#policies/items/codes/connection-unknown'
@@ -75,7 +76,7 @@ export function chooseRules(
 ): readonly ChosenRules[] {
   const { assessment, namespace } = assessed
   const view = item.adds === 'current' ? viewOf(beforeAnyDecision(assessment), namespace) : assessed
-  const needs = [...item.connections, ...declinedPortsOf(view, item)]
+  const needs = [...item.connections, ...declinedPortsOf(view, item), ...removedFromRanges(assessed, item)]
   return [...groupBy(needs, (need) => idOfAccess(need, item.widening))].flatMap(([id, ofLine]) => {
     const [first] = ofLine
     const isGrouped = statedCallOf(first) !== undefined
@@ -190,6 +191,19 @@ function declinedPortsOf(
   const rangeOf = ({ bundle, source, target }: Need): string => `${bundle?.key} ${source.key} ${target.key}`
   const ranges = new Set(connections.map(rangeOf))
   return [...clusterNeeds.all.values()].filter((need) => isPrediction(need) && ranges.has(rangeOf(need)))
+}
+
+/** Returns the connections that `--remove` has taken out of the item's ranges. To allow a range again gives it all of them. */
+function removedFromRanges(assessed: Assessed, { widening, connections }: Item): readonly Need[] {
+  if (widening === undefined || assessed.decisions.removed.size === 0) return []
+  const ranges = new Set(connections.map((need) => idOfAccess(need, widening)))
+  return assessed.needs.filter(
+    (need) =>
+      !connections.includes(need) &&
+      ranges.has(idOfAccess(need, widening)) &&
+      wasRemoved(assessed, need) &&
+      !isDeniedByUser(assessed, need),
+  )
 }
 
 /**

@@ -2,10 +2,13 @@
 
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { accessIn } from '#policies/access/access'
+import { beyond } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, editableDirections, viewOf } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
-import { isDeniedByUser, isOnlyInWiderDenial } from '#policies/decisions/decided-needs'
+import { denialsOf, isDeniedByUser, isOnlyInWiderDenial } from '#policies/decisions/decided-needs'
+import { accessOfSet } from '#policies/decisions/denied-sets'
 import { idOfAccess, idOfNeed, idsOfNeed } from '#policies/decisions/ids'
 import { partsOfAllowed } from '#policies/items/allowed-parts'
 import { blocking, removal } from '#policies/items/choices'
@@ -22,12 +25,15 @@ import { networkChoiceOf, networkFor } from '#policies/items/network-offer'
 import { accessOfParts } from '#policies/items/part-access'
 import { recordedOffers } from '#policies/items/recorded-offer'
 import { allowingRules, narrowestOf } from '#policies/items/rule-parts'
+import type { SetOfItem } from '#policies/items/sets-of-item'
+import { setsOfItem } from '#policies/items/sets-of-item'
 import { storedWideningOf } from '#policies/items/stored-widening'
 import { isUncertainAddress } from '#policies/items/uncertain-addresses'
 import { wideRulesAdmitting } from '#policies/items/wide-rules'
 import { theInternet } from '#policies/needs/address-ranges'
 import { type ClusterNeeds, homeOf, isGuessed, type Need, ownersOf } from '#policies/needs/need'
 import { itemId } from '#policies/store/item-id'
+import { isSet } from '#policies/store/titled-ends'
 import { splitByOrigin } from './withdraw-rules'
 
 /** The items of a review, with the assessment that they come from. */
@@ -308,9 +314,17 @@ function findLastingRule({ assessment, closed }: Listing, id: string): ListedIte
   return members[0] && { ...members[0], members }
 }
 
-/** Returns the item that an id had before the user denied its needs. */
+/** Returns the item that an id had before the user denied it. A set that has grown since is not denied yet. */
 export function findDeniedGroup(listing: Listing, id: string): ListedItem | undefined {
-  const deniedIn = (view: Pick<Assessed, 'decisions' | 'inventory' | 'needs' | 'unlisted'>): readonly Need[] =>
-    view.needs.filter((need) => isDeniedByUser(view, need))
-  return findInViews(listing, (view) => withId(deniedItems(view, deniedIn(view)), id))
+  return findInViews(listing, (view) => {
+    const denied = view.needs.filter((need) => isDeniedByUser(view, need))
+    const item = withId(deniedItems(view, denied), id)
+    const hasGrown = ({ denial, need }: SetOfItem): boolean => {
+      const stored = need === undefined ? [] : denialsOf(view, need).filter(isSet)
+      const access = accessOfSet(view, denial)
+      const holes = stored.flatMap((one) => accessOfSet(view, one) ?? []).flatMap(accessIn)
+      return access !== undefined && holes.length > 0 && beyond(accessIn(access), holes).length > 0
+    }
+    return item !== undefined && setsOfItem(view, item).some(hasGrown) ? undefined : item
+  })
 }

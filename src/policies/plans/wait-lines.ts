@@ -28,13 +28,14 @@ export function withWaits(view: Assessed, lines: NamespaceLines): NamespaceLines
     const linesOf = (ids: readonly string[]): readonly LineFacts[] =>
       ids.flatMap((id) => byId.get(id) ?? []).filter(({ verb }) => verb !== 'deny')
     const own = linesOf([...idsOfNeed(need), idOfInternetOffer(idOfNeed(need))])
-    // A question about one connection leaves the range around it as it was decided.
-    const isAskedAlone = idsOfNeed(need).includes(wait.id) && own.some(({ hasNoRule }) => !hasNoRule)
-    const stored = isAskedAlone ? own : [...own, ...linesOf(idsOfPresentRange(view.decisions, need))]
+    // A question about one connection leaves the range around it as it was decided, and the other way round.
+    const ofRange = idsOfNeed(need).includes(wait.id) ? [] : linesOf(idsOfPresentRange(view.decisions, need))
+    const stored = ofRange.length === 0 ? own : [...own.filter(({ verb }) => verb === 'wait'), ...ofRange]
     const mark = markOfWait(view, need, wait)
     // The comment of an earlier release has neither the date nor the owner of a wait.
     if (stored.some(({ verb, waitId, date }) => verb === 'wait' && (waitId ?? date) !== undefined)) {
-      for (const { id, verb, by } of own) if (verb === 'allow' && by === 'id') marks.set(id, mark)
+      const unmarked = ofRange.length === 0 ? own.filter(({ verb, by }) => verb === 'allow' && by === 'id') : []
+      for (const { id } of unmarked) marks.set(id, mark)
       continue
     }
     for (const { id } of stored) marks.set(id, mark)

@@ -33,7 +33,7 @@ import type { Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
 import { overridesNamespaces } from '#policies/trial/affected-policies'
 import { allowPermits, changeLines, withdrawIds } from './change-lines'
-import { checkEdit } from './check-edit'
+import { checkEdit, losesRuleOfGroup } from './check-edit'
 import { draftPermits, rejectUnchosen } from './draft-permits'
 import { followAcceptances, withdrawnAcceptances } from './follow-acceptances'
 import { inEveryFile } from './in-every-file'
@@ -199,7 +199,7 @@ function findUnchosen(before: ClusterAssessment, after: ClusterAssessment, { pat
   const lost = [...paths.keys()]
     .flatMap((namespace) => before.clusterNeeds.byNamespace.get(namespace) ?? [])
     .filter((need) => before.verdictOf(need).kind === 'allowed' && after.verdictOf(need).kind !== 'allowed')
-    .find((need) => denialsAround(after, need).length === 0)
+    .find((need) => denialsAround(after, need).length === 0 && !losesRuleOfGroup(before, need))
   return lost && `also deny ${needTitle(lost)}; edit the policy by hand`
 }
 

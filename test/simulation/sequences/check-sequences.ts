@@ -5,11 +5,14 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Command, commandsOf, itemOfSet, type Start, type State } from './commands'
-import { Directory, type Files, type Run } from './directory'
+import { Directory, type Files, isAccessFile, type Run } from './directory'
 import { denialsOf, expectationOf, nothingDecided } from './precedence'
 import type { SmallCluster } from './small-clusters'
 
-export type Fault = { readonly kind: string; readonly steps: readonly string[]; readonly detail: string }
+type Finding = { readonly kind: string; readonly detail: string }
+
+/** `lines` are the connections of the access files after the last step. */
+export type Fault = Finding & { readonly steps: readonly string[]; readonly lines: readonly string[] }
 
 /** `sequences` counts those that ran. The others pass through a state that one of these has reached too. */
 export type Checked = { readonly sequences: number; readonly faults: readonly Fault[] }
@@ -122,7 +125,8 @@ async function takeStep(
     first !== undefined &&
     (first.status > 1 || (first.status === 1 && mayBeRefused && isSame(first.files, given.files)))
   const run = isRefused ? first : await directory.review(first?.files ?? given.files, given.record, args)
-  const faultsOf = (found: readonly Omit<Fault, 'steps'>[]): readonly Fault[] => found.map((one) => ({ ...one, steps }))
+  const faultsOf = (found: readonly Finding[]): readonly Fault[] =>
+    found.map((one) => ({ ...one, steps, lines: connectionLinesOf(run.files) }))
   if (run.review === undefined) {
     const isRight =
       (run.status === 2 || (isRefused && run.status === 1)) && mayBeRefused && isSame(run.files, given.files)
@@ -132,11 +136,17 @@ async function takeStep(
   return { state, steps, faults: faultsOf(compare(directory, state, run)) }
 }
 
+function connectionLinesOf(files: Files): readonly string[] {
+  return Object.entries(files).flatMap(([path, text]) =>
+    isAccessFile(path) ? text.split('\n').filter((row) => row.includes(' -> ')) : [],
+  )
+}
+
 function isSame(files: Files, given: Files): boolean {
   return Object.entries(files).every(([path, text]) => given[path] === text)
 }
 
-function compare(directory: Directory, state: State, { status }: Run): readonly Omit<Fault, 'steps'>[] {
+function compare(directory: Directory, state: State, { status }: Run): readonly Finding[] {
   const { cluster } = directory
   const { decided, record, files, review } = state
   const open = directory.openProbes(files, cluster.probes)
@@ -167,6 +177,8 @@ function compare(directory: Directory, state: State, { status }: Run): readonly 
   })
 }
 
-export function printFault({ kind, steps, detail }: Fault): string {
-  return [`${kind}: ${detail}`, ...steps.map((step) => `    ${step}`)].join('\n')
+export function printFault({ kind, steps, detail, lines }: Fault): string {
+  return [`${kind}: ${detail}`, ...steps.map((step) => `    ${step}`), ...lines.map((line) => `      ${line}`)].join(
+    '\n',
+  )
 }

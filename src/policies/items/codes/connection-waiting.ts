@@ -8,7 +8,8 @@ import { hasSingleConnection } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
-import { isDeniedByUser } from '#policies/decisions/decided-needs'
+import { isAllowedById, isDeniedByUser } from '#policies/decisions/decided-needs'
+import { idOfNeed } from '#policies/decisions/ids'
 import { idsOfPresentRange } from '#policies/decisions/range-lines'
 import { linesOfWait, linesWithId, namespacesOfWait } from '#policies/decisions/stored-ends'
 import {
@@ -74,11 +75,16 @@ export function waitingItems(assessment: ClusterAssessment): readonly ListedItem
       ...known,
       ...silent.flatMap(({ subject }) => (typeof subject === 'string' ? [] : needsOfDenial(view, { ...subject, id }))),
     ]
-    const working = needs.filter((need) => verdictOf(need).kind !== 'denied' && !isDeniedByUser(assessment, need))
+    // A connection inside the waiting range can have been allowed for good.
+    const hasOwnLine = (need: Need): boolean =>
+      isAllowedById(assessment, need) && stored.length > 0 && stored.every((line) => line.id !== idOfNeed(need))
+    const working = needs.filter(
+      (need) => verdictOf(need).kind !== 'denied' && !isDeniedByUser(assessment, need) && !hasOwnLine(need),
+    )
     // A declared name without its flows has no address, so its verdict says nothing about the rule for its network.
     const isTelling = (need: Need): boolean =>
       stored.length === 0 || isRecorded(need) || need.target.kind !== 'name' || isDeniedByUser(assessment, need)
-    const isOver = working.length === 0 && (needs.some(isTelling) || hasEnded())
+    const isOver = working.length === 0 && (needs.some((need) => isTelling(need) && !hasOwnLine(need)) || hasEnded())
     return isOver ? [] : waitingItem(view, lines, withWholeRanges(view, working, stored))
   })
 }
