@@ -6,8 +6,6 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { accessIn } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import { deniesSet } from '#policies/access/access-line'
-import type { EditablePolicy } from '#policies/access/access-of'
-import { accessOf } from '#policies/access/access-of'
 import { within } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
@@ -32,10 +30,6 @@ export type NamespaceChange = {
   readonly allowed?: readonly Permit[]
   /** The connections that the user has just allowed, and that need no rule. */
   readonly noted?: readonly AccessLine[]
-  /** Stored permits whose rules are written again, also if the files have lost them. */
-  readonly restored?: readonly Permit[]
-  /** The policies to print anew, whatever rules they have. */
-  readonly reprinted?: readonly EditablePolicy[]
   /** The directions that get a default deny. */
   readonly closes?: readonly Direction[]
   /** The rules without a line that the user removes. */
@@ -54,21 +48,17 @@ export function changeLines(
     const current = withoutDeniedWaits(view, currentLinesOf(view))
     const wanted = change(view, current)
     if (wanted === undefined) return
-    const { lines = current, allowed = [], noted = [], restored = [], reprinted = [], closes = [], parts = [] } = wanted
+    const { lines = current, allowed = [], noted = [], closes = [], parts = [] } = wanted
     const after = withAllowed(view, lines, { permits: allowed, notes: noted })
-    const keys = new Set([...allowed, ...restored].map((permit) => keyOfPermit(permit)))
+    const keys = new Set(allowed.map((permit) => keyOfPermit(permit)))
     reconcile(
       targetOfView(view),
-      { before: storedLinesOf(view), after, allowed: keys, reprinted, closes, parts: parts.map(pathOfPart) },
+      { before: storedLinesOf(view), after, allowed: keys, closes, parts: parts.map(pathOfPart) },
       edits,
     )
     // The default deny of a template is only assumed.
     if (closes.length === 0) rejectTemplates(view, edits)
-    const withdrawn = [
-      ...(view.input.staged?.withdrawn ?? []),
-      ...accessOfParts(view.workspace, parts),
-      ...accessOf(reprinted),
-    ]
+    const withdrawn = [...(view.input.staged?.withdrawn ?? []), ...accessOfParts(view.workspace, parts)]
     staged.set(view.namespace, { ...after, withdrawn })
   })
   return { workspace: withStaged(workspace, staged), paths }

@@ -31,7 +31,7 @@ import { statePattern } from '#policies/store/pattern-decisions'
 import { podsOfWord } from './choose-groups'
 import type { Choices } from './choose-items'
 import { portsOfRule } from './pattern-rules'
-import { fileOfWord } from './reprint-policies'
+import { fileOfWord } from './reprint-word'
 
 /** `ids` are the other decisions. A pattern that is not stored has no places. */
 export type ChosenPatterns = Readonly<Record<ChoiceVerb | 'except' | 'enforce', readonly StatedPattern[]>> & {

@@ -23,23 +23,26 @@ import { currentLinesOf } from './stored-lines'
 import { adoptEdits } from './upgrade/adopt-edits'
 import { withWaits } from './wait-lines'
 
+/** A conversion stores a namespace that has no line too. The policies with the names `compiled` are about to follow the lines. */
+type Conversion = { readonly compiled: ReadonlySet<string> }
+
 /** `views` are those of the namespaces that the command has decided something for. `given` has the files before it. */
 export function storeAccess(
   given: Workspace,
   assessment: ClusterAssessment,
   views: readonly Assessed[],
   workspace: Workspace,
-  when: 'always' | 'with-lines' = 'with-lines',
+  conversion?: Conversion,
 ): Workspace {
   const homes = groupBy(views, (view) => (accessFileOf(workspace, view.namespace) ?? homeFileOf(view.input)).path)
   const setting = storeSettingOf(assessment)
   const files: StoredFile[] = []
   for (const [path, { file, isOwn }] of storeOf(workspace)) {
     const sharing = homes.get(path) ?? []
-    const namespaces = sharing.map(storedNamespaceOf)
+    const namespaces = sharing.map((view) => storedNamespaceOf(view, conversion))
     const isEdited = isOwn === true && file.text !== storeOf(given).get(path)?.file.text
     if (
-      (when === 'with-lines' || sharing.length === 0) &&
+      (conversion === undefined || sharing.length === 0) &&
       namespaces.every(isEmpty) &&
       !(isEdited && hasStatements(file)) &&
       (sharing.length === 0 || file.access === undefined)
@@ -62,7 +65,7 @@ function hasStatements(file: StoredFile): boolean {
   return groups.length > 0 || patterns.some(({ verb }) => verb === 'allow')
 }
 
-function storedNamespaceOf(view: Assessed): StoredNamespace {
+function storedNamespaceOf(view: Assessed, conversion: Conversion | undefined): StoredNamespace {
   const { namespace, workspace, input } = view
   const target = targetOfView(view)
   const stored = parseAccessOf(accessFileOf(workspace, namespace) ?? homeFileOf(input)).context.namespaces.get(
@@ -70,7 +73,7 @@ function storedNamespaceOf(view: Assessed): StoredNamespace {
   )
   const line = namespaceLineOf(target, stored, rememberedDirections(namespace, input))
   const lines = withWaits(view, currentLinesOf(view))
-  return { target, line, ...(stored === undefined ? adoptEdits(view, lines) : { lines }) }
+  return { target, line, ...(stored === undefined ? adoptEdits(view, lines, conversion?.compiled) : { lines }) }
 }
 
 function storeSettingOf(assessment: ClusterAssessment): Omit<StoreSetting, 'platform'> {

@@ -8,13 +8,14 @@ import { groupBy } from '#base/group-by'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { refOf } from '#objects/model/meta'
 import type { Access } from '#policies/access/access'
-import { allowedBy } from '#policies/access/access-line'
+import { subjectSideOf } from '#policies/access/access'
+import { allowedBy, hasSingleConnection } from '#policies/access/access-line'
 import type { EditablePolicy, RuleAccess } from '#policies/access/access-of'
 import { beyond, isSameEnd, within } from '#policies/access/beyond'
-import { isOneAddress } from '#policies/access/index-access'
 import type { Compilation } from '#policies/compile/compile'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
 import { keyOfPlaced } from '#policies/compile/compiled-rule'
+import { findMarkedAccess } from '#policies/files/older-rules'
 import type { NamespaceLines } from '#policies/store/permits'
 import { keyOfPermit, linesOfPermits } from '#policies/store/permits'
 import type { CompilePlatform } from '#policies/store/platform'
@@ -38,8 +39,6 @@ export type LinesChange = {
   readonly after: NamespaceLines
   /** The keys of the permits that the user has just allowed. Their rules are written, also if a person had deleted them. */
   readonly allowed: ReadonlySet<string>
-  /** The policies to print anew, whatever rules they have. */
-  readonly reprinted: readonly EditablePolicy[]
   /** The directions that get a default deny. */
   readonly closes: readonly Direction[]
   /** The rules without a line that a decision removes. */
@@ -51,19 +50,18 @@ export function reconcile(view: ReconcileTarget, change: LinesChange, edits: Edi
   const dormant = new Set([...before.dormant].filter((key) => !change.allowed.has(key)))
   const after = compileWithout(view, change.after, dormant)
   const written = writtenRulesOf(view)
-  const unlisted = change.reprinted
-    .flatMap((policy) => rulesOfPolicy(policy))
-    .filter((rule) => !after.rules.has(keyOfPlaced(rule)))
-  const stale = new Set([...findStale(view, { before, after }), ...findRefitted(written, before, change), ...unlisted])
+  const stale = new Set([...findStale(view, { before, after }), ...findFormerForms(view, before, change)])
   const removed = removedByParts(view, change.parts)
   const remaining = written.filter((rule) => !stale.has(rule) && !removed.has(rule.source))
   const added = findMissing({ before, after }, { written, remaining }, change.allowed, view.platform)
-  applyDifference(view, { ...change, before, after, stale, added }, edits)
+  applyDifference(view, { ...change, before, after, stale, added, reprinted: [] }, edits)
 }
 
 /** The rules that a write deletes and adds, and the outputs of the compiler that explain the other rules. */
 export type RuleDifference = Outputs &
-  Pick<LinesChange, 'reprinted' | 'closes' | 'parts'> & {
+  Pick<LinesChange, 'closes' | 'parts'> & {
+    /** The policies to print anew, whatever rules they have. */
+    readonly reprinted: readonly EditablePolicy[]
     readonly stale: ReadonlySet<WrittenRule>
     readonly added: readonly CompiledRule[]
   }
@@ -124,21 +122,28 @@ function findStale(view: ReconcileTarget, { before, after }: Outputs): readonly 
   })
 }
 
-/** Returns the blocks that a withdrawn line for the internet got when the cluster had other ranges of its own. */
-function findRefitted(
-  written: readonly WrittenRule[],
-  compiled: Compilation,
-  { before, after }: LinesChange,
-): readonly WrittenRule[] {
-  const toInternet = ({ permits }: NamespaceLines): readonly Access[] =>
-    allowedBy(linesOfPermits(permits.filter(({ server }) => server.kind === 'internet')))
-  const withdrawn = beyond(toInternet(before), toInternet(after))
-  if (withdrawn.length === 0) return []
-  const isBlock = (rule: WrittenRule): boolean => rule.home.kind !== 'host' && !isOneAddress(rule.server)
-  const others = written.filter((rule) => isBlock(rule) && compiledRuleOf(compiled, rule) === undefined)
-  return others.filter((rule) =>
-    withdrawn.some((one) => isSameEnd(one.client, rule.client) && within([rule], [one]).length > 0),
+/**
+ * Returns the rules of a withdrawn line that were compiled under other conditions, and so are in neither output.
+ * The cluster can have had other ranges of its own, or a merge can have added a denial since.
+ */
+function findFormerForms(view: ReconcileTarget, compiled: Compilation, change: LinesChange): readonly WrittenRule[] {
+  const others = writtenRulesOf(view).filter(
+    (rule) => rule.home.kind !== 'host' && compiledRuleOf(compiled, rule) === undefined,
   )
+  if (others.length === 0) return []
+  const kept = new Set(change.after.permits.map((permit) => keyOfPermit(permit)))
+  const gone = change.before.permits.filter((permit) => !kept.has(keyOfPermit(permit)))
+  const withdrawn = beyond(allowedBy(linesOfPermits(gone)), allowedBy(linesOfPermits(change.after.permits)))
+  if (withdrawn.length === 0) return []
+  const ids = [...new Set(gone.map(({ facts }) => facts.id))]
+  const marks = findMarkedAccess({ ...view, policies: policiesOfFolder(view) }, ids)
+  // A person can have added a rule for one address or one port of a wide line.
+  const isOfLine = (rule: WrittenRule): boolean =>
+    !hasSingleConnection({ clients: [rule.client], servers: [rule.server], ports: rule.ports }) ||
+    marks.some(({ id, access }) => access === rule.source && ids.includes(id))
+  const isInside = (rule: WrittenRule, line: Access): boolean =>
+    isSameEnd(line[subjectSideOf(rule)], rule[subjectSideOf(rule)]) && within([rule], [line]).length > 0
+  return others.filter((rule) => isOfLine(rule) && withdrawn.some((line) => isInside(rule, line)))
 }
 
 /**

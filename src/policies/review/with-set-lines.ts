@@ -17,12 +17,17 @@ export function withSetLines(
   review: (assessment: ClusterAssessment) => Outcome,
 ): Outcome {
   if (lines.length === 0) return review(given)
-  const setting: LinesSetting = {
-    today: printDay(presentTimeOf(given)),
-    objects: { assess },
-    commandOf: (verb, [client, server]) => shellCommand`portolan policy ${verb} ${client} ${server}`,
-  }
+  const setting = linesSettingOf(given, assess)
   const workspace = lines.reduce((files, choice) => setLines(files, choice, setting).edited.workspace, given.workspace)
   const outcome = review(assess(workspace, given.judged))
   return { ...outcome, edited: editedSince(given.workspace, outcome.edited.workspace) }
+}
+
+/** A review has read the objects already. */
+export function linesSettingOf(assessment: ClusterAssessment, assess: Assessor): LinesSetting {
+  return {
+    today: printDay(presentTimeOf(assessment)),
+    objects: { assess },
+    commandOf: (verb, [client, server]) => shellCommand`portolan policy ${verb} ${client} ${server}`,
+  }
 }

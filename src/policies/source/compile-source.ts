@@ -169,7 +169,7 @@ function hasOtherLines({ lines, storedLines: stored }: ComparedNamespace): boole
   return !isSame(stored.permits, lines.permits) || !isSame(stored.notes, lines.notes)
 }
 
-function writeOf({ line, lines, comparison }: ComparedNamespace): NamespaceWrite {
+export function writeOf({ line, lines, comparison }: ComparedNamespace): NamespaceWrite {
   const { compiled, missing, unclosed } = comparison
   const stale = new Set(comparison.stale.map(({ rule }) => rule))
   const edit = (target: ReconcileTarget, edits: Edits): void => {

@@ -45,15 +45,17 @@ function rejectLostFile(file: StoredFile, namespace: string): void {
   )
 }
 
+/** In the policies with the names `compiled`, the lines win over the rules. Any other difference is kept as a hand edit. */
 export function convertNamespaces(
   workspace: Workspace,
   namespaces: readonly string[],
   setting: LinesSetting,
+  compiled: ReadonlySet<string> = new Set(),
 ): Workspace {
   if (namespaces.length === 0) return workspace
   const assessment = assessmentOf(setting, workspace)
   const views = namespaces.map((namespace) => viewOf(assessment, namespace))
-  return storeAccess(workspace, assessment, views, workspace, 'always')
+  return storeAccess(workspace, assessment, views, workspace, { compiled })
 }
 
 /** Throws unless the lines and the rules of these namespaces agree, because no earlier format says which of them a person has edited. */

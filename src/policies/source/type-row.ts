@@ -58,8 +58,7 @@ export function writeOfChange(
   return {
     namespace,
     lines,
-    edit: (target, edits) =>
-      reconcile(target, { before: stored, after: lines, allowed, reprinted: [], closes: [], parts }, edits),
+    edit: (target, edits) => reconcile(target, { before: stored, after: lines, allowed, closes: [], parts }, edits),
     withdrawn: [...allowedBy(linesOfPermits(stored.permits)), ...accessOfPaths(old, parts)],
   }
 }

@@ -8,7 +8,7 @@ import type { AnswerVerb } from '#policies/items/choices'
 import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
 import { podsOfWord } from '#policies/plans/choose-groups'
 import type { Choices } from '#policies/plans/choose-items'
-import { fileOfWord } from '#policies/plans/reprint-policies'
+import { fileOfWord } from '#policies/plans/reprint-word'
 import { patternOfLineWord } from './line-word'
 
 /** `id` is that of an item, `usual`, `all`, a pattern, or the word of a group or of a line. */
