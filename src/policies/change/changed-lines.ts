@@ -14,10 +14,13 @@ import { sharedFilesOf } from '#policies/reconcile/settle-lines'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
 import type { LineLeftOpen } from '#policies/source/check-denials'
 import { linesLeftOpenIn } from '#policies/source/check-denials'
+import { conflictsOfEnds } from '#policies/source/compare-ends'
 import { compareSource, describeDifferences, lineOfRule } from '#policies/source/compare-source'
 import { undefinedWordsOf } from '#policies/source/define-words'
 import type { LinesReport } from '#policies/source/lines-report'
 import { inheritedFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import type { NamespaceLines } from '#policies/store/permits'
+import { keyOfPermit } from '#policies/store/permits'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import { accessFileOf, storeOf } from '#policies/store/workspace'
 import type { ChangeSide } from './side'
@@ -27,6 +30,8 @@ export type LineDisagreement = Pick<LinesReport, 'opened' | 'closed' | 'defaultD
   readonly namespace: string
   /** The typed lines with a workload that no file defines. */
   readonly undefinedLines: readonly string[]
+  /** The connections of new lines that the policies of their other end deny. */
+  readonly oneEnded: readonly string[]
 }
 
 export type ChangedLines = {
@@ -75,6 +80,7 @@ export function compareLinesOfSides(
     }
     const formerlyUndefined = new Set(old === undefined ? [] : undefinedLinesOf(old))
     const undefinedLines = undefinedLinesOf(next).filter((text) => !formerlyUndefined.has(text))
+    const oneEnded = old === undefined ? [] : oneEndedLinesOf(head, old.lines, next.lines)
     const described = describeDifferences(head.workspace, [{ ...next, comparison }])
     const formerRules = new Set(writtenRulesOf(old?.target ?? next.target).map((rule) => keyOfPlaced(rule)))
     return {
@@ -83,8 +89,8 @@ export function compareLinesOfSides(
         ({ id }) => !old?.lines.notes.some((note) => note.verb === 'deny' && note.id === id),
       ),
       uncompiled:
-        hasRuleDifferences(comparison) || undefinedLines.length > 0
-          ? [{ ...described, namespace: name, undefinedLines }]
+        hasRuleDifferences(comparison) || undefinedLines.length + oneEnded.length > 0
+          ? [{ ...described, namespace: name, undefinedLines, oneEnded }]
           : [],
       alreadyDisagreeing:
         old !== undefined && hasRuleDifferences(old.comparison) && hasRuleDifferences(next.comparison) ? [name] : [],
@@ -100,6 +106,13 @@ export function compareLinesOfSides(
     sparedLines: results.flatMap(({ spared }) => spared),
     linesInDenials: changed.length === 0 ? [] : findLinesInDenials(base, head),
   }
+}
+
+/** A stated line is left out, because its own item reports the same. */
+function oneEndedLinesOf({ workspace }: ChangeSide, old: NamespaceLines, next: NamespaceLines): readonly string[] {
+  const known = new Set(old.permits.map((permit) => keyOfPermit(permit)))
+  const added = next.permits.filter((permit) => permit.facts.by !== 'pattern' && !known.has(keyOfPermit(permit)))
+  return [...new Set(conflictsOfEnds(workspace, added).map(({ connection }) => connection.join(' → ')))]
 }
 
 function keysOfDifferences({ missing, unclosed, stale, unlisted }: LineComparison): readonly string[] {

@@ -1,4 +1,4 @@
-/** In an earlier format, nothing compiles a deleted line, which must not look like a withdrawn rule. */
+/** Nothing compiles the deletion of a line that a handwritten policy admits, or of one in an earlier format. It must not look like a withdrawn rule. */
 
 import { namespacesOfLine } from '#policies/access/access-line'
 import { hasServingRule } from '#policies/assessment/written-rules'
@@ -13,7 +13,7 @@ export function linesWithKeptRules(base: ChangeSide, head: ChangeSide): readonly
       (line) =>
         !kept.has(line.id) &&
         line.verb !== 'deny' &&
-        !namespacesOfLine(line).some((name) => isConverted(head.workspace, name)) &&
+        (line.hasNoRule || !namespacesOfLine(line).some((name) => isConverted(head.workspace, name))) &&
         hasServingRule(head.workspace, [line]),
     )
     .map(({ id, title = id }) => title)

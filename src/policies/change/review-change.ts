@@ -29,7 +29,7 @@ import type { ClusterReview } from '#policies/review/review-cluster'
 import { objectNotes } from '#policies/review/review-notes'
 import type { Decision } from '#policies/store/decisions'
 import { itemKinds } from '#policies/store/item-id'
-import { decisionsOfWorkspace } from '#policies/store/workspace'
+import { decisionsOfWorkspace } from '#policies/store/join-decisions'
 import { printSubject } from '#policies/trial/trial-marks'
 import { acceptItems } from './accept-items'
 import type { AccountEntry } from './account'
@@ -368,7 +368,7 @@ function notesOf(change: Change): readonly Finding[] {
     ...note('review.workload-removed', 'the change removes these workloads, so their connections count as ended', [
       ...states.retired,
     ]),
-    ...note('review.rule-stays', 'these lose their stored access, and keep their rules', change.keptRules),
+    ...note('review.rule-stays', 'these connections lose their lines, but a rule still admits them', change.keptRules),
     ...skippedPolicyFindings(context).filter(({ object }) => object && policies.has(printRef(object))),
     ...note('review.needs-trial', 'these connections will work only until a trial ends', onTrial.map(needTitle)),
     ...note(

@@ -12,8 +12,9 @@ import { keyOfObject, refOfManifest } from '#policies/files/policy-manifest'
 import type { DeployerState, RenderedPolicy, UnreadSource } from '#policies/files/rendering'
 import { meshEntriesOf } from '#policies/needs/mesh-configuration'
 import type { Decisions, StoredDecision } from '#policies/store/decisions'
+import { decisionsOfWorkspace } from '#policies/store/join-decisions'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
-import { appliedInput, decisionsOfWorkspace, parseInput, rejectBrokenDecisions } from '#policies/store/workspace'
+import { appliedInput, parseInput, rejectBrokenDecisions } from '#policies/store/workspace'
 import { subjectAnnotation, trialLabel, untilAnnotation } from '#policies/trial/trial-marks'
 
 export type SideFiles = {

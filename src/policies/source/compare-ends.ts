@@ -10,12 +10,13 @@ import type { LineFacts } from '#policies/access/access-line'
 import { accessSides } from '#policies/access/access-line'
 import type { RuleAccess } from '#policies/access/access-of'
 import { accessOf } from '#policies/access/access-of'
+import { containsEnd } from '#policies/access/beyond'
 import { sharesPorts } from '#policies/access/overlap'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
-import { relateEnds, wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
+import { relateEnds, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
 import { isolates } from './judge-denial'
@@ -43,7 +44,8 @@ export function findDenyingEnds(
   return namespaces.flatMap((namespace) => {
     const own = { ...access, [side]: podsIn(namespace, peer.pods), direction } as const
     if (!workspace.has(namespace) || !isolates(workspace, namespace, direction, own[side])) return []
-    return hasLineOf(workspace, namespace, direction, facts) || mayAdmit(workspace, namespace, own)
+    return hasLineOf(workspace, namespace, direction, facts) ||
+      mayAdmit(workspace, namespace, own, facts?.by === 'pattern')
       ? []
       : { access: own, namespace, direction }
   })
@@ -65,12 +67,16 @@ const idsOfLines = memoize(({ permits, notes }: NamespaceLines): ReadonlySet<str
   return new Set(permits.flatMap(({ facts: { id }, direction }) => (denied.has(id) ? [] : `${id} ${direction}`)))
 })
 
-function mayAdmit(workspace: Workspace, namespace: string, access: Access): boolean {
+/** With `isStated`, every pod of the access must work, so a rule for only some of them is not enough. */
+function mayAdmit(workspace: Workspace, namespace: string, access: Access, isStated: boolean): boolean {
   const table = workloadsOfStore(storeOf(workspace))
   const hasName = ({ ports }: Access): boolean => ports.some(({ kind }) => kind === 'named')
+  const isNarrower = (end: AccessEnd, pods: AccessEnd): boolean =>
+    workloadOfEnd(table, pods) === undefined && containsEnd(pods, end) && !containsEnd(end, pods)
   // An address block can have the addresses of pods.
   const mayHave = (end: AccessEnd, pods: AccessEnd, rule: RuleAccess): boolean =>
-    (rule.isHandwritten && end.kind === 'range' && end.except.length === 0) || relateEnds(table, end, pods) !== 'apart'
+    (rule.isHandwritten && end.kind === 'range' && end.except.length === 0) ||
+    (relateEnds(table, end, pods) !== 'apart' && !(isStated && isNarrower(end, pods)))
   return accessOf(policiesInFiles(workspace, namespace)).some(
     (rule) =>
       rule.direction === access.direction &&

@@ -37,7 +37,7 @@ export function wordOneEnded({ oneEnded = [] }: ChangeSummary): readonly string[
   )
 }
 
-export function wordUncompiled({ opened, closed, defaultDenies, undefinedLines }: LineUncompiled): {
+export function wordUncompiled({ opened, closed, defaultDenies, undefinedLines, oneEnded }: LineUncompiled): {
   readonly facts: readonly FactLine[]
 } {
   const linesOf = (texts: readonly string[], problem: string): readonly FactLine[] =>
@@ -47,6 +47,7 @@ export function wordUncompiled({ opened, closed, defaultDenies, undefinedLines }
     ...linesOf(closed, 'no line allows this any more, and a rule still does'),
     ...linesOf(defaultDenies, 'the namespace line has this default deny, and no policy does'),
     ...linesOf(undefinedLines, 'this line has no rules yet'),
+    ...linesOf(oneEnded, 'a line allows this at one end, and the other end denies it'),
   ]
   return {
     facts: facts.length > 0 ? facts : [{ label: 'Why', text: 'a line or a group has changed, and its rules have not' }],
@@ -71,5 +72,11 @@ export function layOutLineSteps({ items, summary }: ChangeReview, directory = 'D
       commands: [shellCommand`portolan policy allow ${client} ${server} ${directory}`],
     }),
   )
-  return [...(items.some(({ code }) => code === 'line-uncompiled') ? [compiling] : []), ...allowing]
+  const needsCompiling = items.some(({ facts: [fact] }) => fact.kind === 'line-uncompiled' && !isOnlyOneEnded(fact))
+  return [...(needsCompiling ? [compiling] : []), ...allowing]
+}
+
+/** `policy compile` cannot repair such lines, because each directory consents for its own end. */
+function isOnlyOneEnded({ opened, closed, defaultDenies, undefinedLines, oneEnded }: LineUncompiled): boolean {
+  return oneEnded.length > 0 && [opened, closed, defaultDenies, undefinedLines].every(({ length }) => length === 0)
 }

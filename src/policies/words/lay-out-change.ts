@@ -259,7 +259,10 @@ function layOutSummary(
     ...field('Accepted', wordAccepted(summary.accepted, all)),
     ...field(
       'Verified',
-      summary.hasOrdinaryRules && summary.unmatched.length === 0 && !access.some(({ isUnexplained }) => isUnexplained)
+      summary.hasOrdinaryRules &&
+        summary.unmatched.length === 0 &&
+        summary.oneEnded === undefined &&
+        !access.some(({ isUnexplained }) => isUnexplained)
         ? [wordVerified(summary)]
         : [],
     ),

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { closedSource, ofShop } from '../../../../test/support/closed-source'
+import { closedSource, ofPay, ofShop } from '../../../../test/support/closed-source'
 
 const base = ['--base', './base']
 
@@ -40,4 +40,37 @@ test('a rule at one end is not called allowed, and the command for the other end
   const { out } = await shop.print(...base)
   expect(out).not.toContain('is allowed')
   expect(out).toMatch(/policy allow shop\/web \S+:25/)
+})
+
+test('a new line for one end fails the change as it fails policy compile, until the other end is allowed', async () => {
+  const shop = await closedSource()
+  shop.type(ofShop, 'allow shop/db -> shop/api:8080 | by=bulk only=egress')
+  expect((await shop.compile()).code).toBe(1)
+  expect(await shop.review(...base)).toMatchObject({ code: 1, codes: ['line-uncompiled'] })
+  const { out } = await shop.print(...base)
+  expect(out).toContain('policy allow shop/db shop/api:8080')
+  expect(out).not.toMatch(/Verified|policy compile/)
+  await shop.allow('shop/db', 'shop/api:8080')
+  expect([(await shop.compile('--check')).code, (await shop.review(...base)).code]).toEqual([0, 0])
+})
+
+test('a stated line for a whole namespace fails both commands if the other end has only one of its workloads', async () => {
+  const shop = await closedSource()
+  shop.type(ofPay, 'allow shop/* -> pay/gateway:8443')
+  expect([(await shop.compile()).code, (await shop.review(...base)).code]).toEqual([1, 1])
+})
+
+test('a deleted line that a handwritten policy still admits is a warning', async () => {
+  const shop = await closedSource()
+  const spec = { podSelector: { matchLabels: { app: 'db' } }, policyTypes: ['Ingress'], ingress: [{}] }
+  const metadata = { name: 'open-db', namespace: 'shop' }
+  shop.write(
+    'policies/shop/open-db.yaml',
+    JSON.stringify({ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata, spec }),
+  )
+  const { items } = await shop.review()
+  await shop.review('--allow', items.find(({ code }) => code === 'rule-open').id)
+  shop.copyPolicies('base')
+  shop.edit(ofShop, (text) => text.replace(/^allow .*by=accepted.*\n/m, ''))
+  expect((await shop.review(...base)).findings.map(({ code }) => code)).toContain('review.rule-stays')
 })
