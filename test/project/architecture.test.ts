@@ -119,6 +119,16 @@ test('the store, the compiler and reconcile import nothing that knows flows or p
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
 })
 
+test('only the parser and the upgrade read the lines of an earlier format', () => {
+  const readers = files.filter(({ text }) =>
+    /\b(?:linesOfMarks|markedAccessIn|parseOlderLine|olderRows|\.olderNamespaces)\b/.test(text),
+  )
+  const permitted =
+    /^src\/policies\/(?:(?:store|plans)\/upgrade\/|files\/older-rules|store\/(?:lines\/older-line|access-file|print-access-file|join-decisions))/
+  expect(readers.length).toBeGreaterThan(0)
+  expect(readers.map(({ path }) => path).filter((path) => !permitted.test(path))).toEqual([])
+})
+
 test('only reconcile edits a policy', () => {
   const callers = files.filter(({ text }) => /\beditPolicy\(/.test(text)).map(({ path }) => dirname(path))
   expect([...new Set(callers)]).toEqual(['src/policies/reconcile'])

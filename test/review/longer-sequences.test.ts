@@ -1,19 +1,57 @@
 /** Sequences of four commands that the exhaustive check of three does not reach. */
 import { expect, test } from 'vitest'
 import { checkSequence, printFault } from '../simulation/sequences/check-sequences'
-import { furtherClusters } from '../simulation/sequences/small-clusters'
+import { defaultClusters, furtherClusters } from '../simulation/sequences/small-clusters'
 
-const blocks = furtherClusters.find(({ name }) => name === 'address blocks')
+const sequences = [
+  {
+    title: 'a denied block stays closed when the grown one is allowed',
+    cluster: 'address blocks',
+    steps: ['allow the wide set', 'deny the wide set', 'let the wide set grow', 'allow the wide set'],
+  },
+  {
+    title: 'a wait inside a merged denial never becomes an allowed line',
+    cluster: 'address blocks',
+    steps: ['ask the inner one', 'merge a denial of the wide set', 'let the wide set grow', 'ask the wide set'],
+  },
+  {
+    title: 'the wait of a range leaves the allowed connection inside it',
+    cluster: 'address blocks',
+    steps: ['allow the wide set', 'allow the inner one', 'ask the wide set', 'deny the wide set'],
+  },
+  {
+    title: 'the wait of one address leaves the allowed block around it',
+    cluster: 'address blocks',
+    steps: ['allow the wide set', 'write a rule by hand', 'ask the inner one', 'deny the inner one'],
+  },
+  {
+    title: 'a denied wait takes no answer, although a connection inside it works',
+    cluster: 'port ranges',
+    steps: ['ask the wide set', 'allow the inner one', 'merge a denial of the wide set', 'allow the wide set'],
+  },
+  {
+    title: 'a removed line loses the rules from before a merged denial',
+    cluster: 'port ranges',
+    steps: ['allow the wide set', 'deny the inner one', 'merge a denial of the wide set', 'remove the wide set'],
+  },
+  {
+    title: 'a merged denial of a member refuses no later choice',
+    cluster: 'port ranges',
+    steps: ['allow the wide set', 'state the group', 'merge a denial of the wide set', 'allow the inner one'],
+  },
+  {
+    title: 'the id of a grown block does not count as denied',
+    cluster: 'address blocks',
+    steps: ['deny the wide set', 'write a rule by hand', 'let the wide set grow', 'deny the wide set'],
+  },
+  {
+    title: 'a block that is allowed again gets its removed address back',
+    cluster: 'address blocks',
+    steps: ['allow the wide set', 'write a rule by hand', 'remove the inner one', 'allow the other member'],
+  },
+]
 
-test.each([
-  [
-    'a denied block stays closed when the grown one is allowed',
-    ['allow the wide set', 'deny the wide set', 'let the wide set grow', 'allow the wide set'],
-  ],
-  [
-    'a wait inside a merged denial never becomes an allowed line',
-    ['ask the inner one', 'merge a denial of the wide set', 'let the wide set grow', 'ask the wide set'],
-  ],
-])('%s', async (_, steps) => {
-  expect((await checkSequence(blocks, steps)).map(printFault)).toEqual([])
+test.each(sequences)('$title', async ({ cluster, steps }) => {
+  const small = [...defaultClusters, ...furtherClusters].find(({ name }) => name === cluster)
+  expect((await checkSequence(small, steps)).map(printFault)).toEqual([])
 })

@@ -16,9 +16,10 @@ import { podEndsOf, printPattern } from '#policies/patterns/pattern'
 import type { DecidedConnection, Decisions } from '#policies/store/decisions'
 import { noDecisions } from '#policies/store/decisions'
 import { parseDecisions } from '#policies/store/decisions-text'
+import { decisionsOfFiles } from '#policies/store/join-decisions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { NamespaceInput } from '#policies/store/workspace'
-import { appliedInput, appliedInputWith, decisionsOfFiles } from '#policies/store/workspace'
+import { appliedInput, appliedInputWith } from '#policies/store/workspace'
 
 export type DecisionsCopy = {
   /** The policy with the annotation. */

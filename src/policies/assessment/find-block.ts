@@ -19,7 +19,7 @@ import { addNeed, apiServerEnd, type End, type Need, namespacesOf, needTitle } f
 import { endOf, type NeedSources } from '#policies/needs/recorded-needs'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import type { Decisions } from '#policies/store/decisions'
-import { decisionsOfFiles } from '#policies/store/workspace'
+import { decisionsOfFiles } from '#policies/store/join-decisions'
 import { collectEvidence, type Evidence } from './collect-evidence'
 import { copiedDecisionsAt, copiesOf } from './copied-decisions'
 

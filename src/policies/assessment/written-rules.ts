@@ -12,12 +12,13 @@ import { compareWith, containsEnd, within } from '#policies/access/beyond'
 import { indexServingRules } from '#policies/access/join-access'
 import { idsOfAccess, idsOfNeed } from '#policies/decisions/ids'
 import { linesWithId } from '#policies/decisions/stored-ends'
-import { linesOfMarks } from '#policies/files/older-rules'
 import { type HasWrittenRule, homeOf, type Need, namespacesOf } from '#policies/needs/need'
 import type { Decisions } from '#policies/store/decisions'
+import { decisionsOfWorkspace } from '#policies/store/join-decisions'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
+import { linesMarkedWith } from '#policies/store/upgrade/lines-of-comments'
 import type { Workspace } from '#policies/store/workspace'
-import { decisionsOfWorkspace, markedAccessIn, policiesInFiles } from '#policies/store/workspace'
+import { policiesInFiles } from '#policies/store/workspace'
 
 type DecidedFiles = { readonly workspace: Workspace; readonly decisions: Decisions }
 
@@ -28,9 +29,7 @@ export function allowedLinesOf(
   ids: readonly string[],
 ): readonly AccessLine[] {
   const stored = ids.flatMap((id) => linesWithId(decisions, id)).filter(({ verb }) => verb !== 'deny')
-  if (stored.length > 0) return stored
-  const marked = namespaces.flatMap((namespace) => markedAccessIn(workspace, namespace, ids))
-  return linesOfMarks(marked.filter(({ id }) => ids.includes(id)))
+  return stored.length > 0 ? stored : linesMarkedWith(workspace, namespaces, ids)
 }
 
 /** Returns the access that the user has allowed for a need. A need that only passes through the rule of another has none. */
@@ -80,33 +79,29 @@ export function accessOfOwnPolicies(workspace: Workspace, namespace: string): re
   return accessOf(policiesInFiles(workspace, namespace)).filter(({ isHandwritten }) => !isHandwritten)
 }
 
-/** False for the line of a pattern, a baseline, a group or a denial that the decisions no longer have. */
-export function isStillDecided(decisions: Decisions, line: LineFacts): boolean {
-  const { patterns, byId } = decisions
-  if (line.verb === 'deny') return byId.get(line.id)?.verb === 'deny'
-  if (line.by === 'pattern') return patterns.some(({ id }) => id === line.id)
-  if (line.by === 'baseline') return byId.get(line.id)?.verb === 'accept'
-  return (line.scope === 'group' ? groupsOfLine(line) : (line.groups ?? [])).every((pods) =>
-    isStatedEnd(decisions, pods),
-  )
-}
-
 /** True if a stated group has these pods. A wider group replaces the line of a narrower one. */
 export function isStatedEnd({ groups }: Decisions, pods: AccessEnd): boolean {
   return groups.some((group) => containsEnd(endOfLabeledPods(group), pods))
 }
 
-/** Returns the facts without the groups that the decisions no longer have. */
-export function withStatedGroups<Facts extends LineFacts>(decisions: Decisions, facts: Facts): Facts {
+/** Returns the facts without the groups whose line a person has deleted. Until `policy compile`, a `workload` line still names them. */
+export function withoutDeletedGroups<Facts extends LineFacts>(decisions: Decisions, facts: Facts): Facts {
   const entries = Object.entries(facts.memberOf ?? {})
   const stated = entries.filter(([, pods]) => pods === undefined || isStatedEnd(decisions, pods))
   return stated.length === entries.length ? facts : { ...facts, memberOf: Object.fromEntries(stated) }
 }
 
-/** Returns a function that leaves out the access which the user has allowed. */
+/** Returns a function that leaves out the access which the user has allowed. A line ends with the pattern, baseline or group that it is for. */
 export const beyondStored = memoize((decisions: Decisions) => {
-  const current = decisions.access.lines.filter((line) => !line.isUnaccepted && isStillDecided(decisions, line))
-  return compareWith(allowedBy(current.map((line) => withStatedGroups(decisions, line))))
+  const { access, patterns, byId } = decisions
+  const hasSource = (line: AccessLine): boolean => {
+    if (line.by === 'pattern') return patterns.some(({ id }) => id === line.id)
+    if (line.by === 'baseline') return byId.get(line.id)?.verb === 'accept'
+    const groups = line.scope === 'group' ? groupsOfLine(line) : (line.groups ?? [])
+    return groups.every((pods) => isStatedEnd(decisions, pods))
+  }
+  const allowing = access.lines.filter((line) => !line.isUnaccepted && hasSource(line))
+  return compareWith(allowedBy(allowing.map((line) => withoutDeletedGroups(decisions, line))))
 })
 
 /** Returns the CIDRs that make up each allowed range with exceptions. */

@@ -13,11 +13,10 @@ import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfAccess } from '#policies/decisions/ids'
 import { endsOfOwner } from '#policies/decisions/owner-ends'
 import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
-import { linesOfMarks } from '#policies/files/older-rules'
 import { workloadEnd } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { itemId } from '#policies/store/item-id'
-import { markedAccessIn } from '#policies/store/workspace'
+import { linesOfComments } from '#policies/store/upgrade/lines-of-comments'
 import { counterpartOf, needsOfOwner, type Replacement } from './replacements'
 import { selectsOnly } from './rule-ends'
 
@@ -30,9 +29,7 @@ export function inheritedLinesOf(assessment: ClusterAssessment, replacement: Rep
   const isFormer = isOnlyOf(assessment, former)
   const renameEnds = (ends: readonly AccessEnd[]): readonly AccessEnd[] =>
     ends.some(isFormer) ? endsOfOwner(inventory, successor) : ends
-  const older = decisions.access.namespaces.includes(former.namespace)
-    ? []
-    : linesOfMarks(markedAccessIn(workspace, former.namespace))
+  const older = linesOfComments(workspace, decisions.access, [former.namespace])
   const recorded = new Map(
     needsOfOwner(assessment, former).flatMap((need) =>
       [undefined, need.bundle?.widening].map((widening) => [idOfAccess(need, widening), { need, widening }] as const),

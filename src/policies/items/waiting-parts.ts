@@ -11,10 +11,9 @@ import { rulesServingIn } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { linesOfWait } from '#policies/decisions/stored-ends'
-import { linesOfMarks } from '#policies/files/older-rules'
 import { type End, homeOf, isCurrent, isPrediction, keyOfNeed, type Need, workloadEnd } from '#policies/needs/need'
 import { selectionOf } from '#policies/record/select-pods'
-import { markedAccessIn } from '#policies/store/workspace'
+import { linesOfComments } from '#policies/store/upgrade/lines-of-comments'
 import { partsOfAllowed } from './allowed-parts'
 import { closableParts, closesOneEnd } from './closable-parts'
 import type { Item, RulePart } from './item'
@@ -95,9 +94,7 @@ export function storedPartsToBlock(
     .filter((namespace) => isHeld(assessment, namespace))
     .flatMap((namespace) => {
       const view = viewOf(assessment, namespace)
-      const older = decisions.access.namespaces.includes(namespace)
-        ? []
-        : linesOfMarks(markedAccessIn(workspace, namespace, [id]))
+      const older = linesOfComments(workspace, decisions.access, [namespace], [id])
       const others = [...decisions.access.lines, ...older].filter((line) => !ownIds.has(line.id))
       const needed = new Set(rulesServingIn(workspace, namespace, allowedBy(others)))
       return [...groupBy(rulesServingIn(workspace, namespace, access), ({ direction }) => direction)].map(

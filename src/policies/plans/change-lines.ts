@@ -11,7 +11,6 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
-import { isStillDecided } from '#policies/assessment/written-rules'
 import { presentTimeOf } from '#policies/decisions/waits'
 import type { ClosedPart } from '#policies/items/item'
 import { accessOfParts, pathOfPart } from '#policies/items/part-access'
@@ -20,8 +19,9 @@ import { editPolicies, rejectTemplates } from '#policies/reconcile/edit-workspac
 import { reconcile } from '#policies/reconcile/reconcile'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { keyOfPermit, namespaceOfPermit, withFacts } from '#policies/store/permits'
+import { isUndoneDenial } from '#policies/store/upgrade/second-copies'
 import type { StagedLines, Workspace } from '#policies/store/workspace'
-import { currentLinesOf, storedLinesOf, withoutDeniedWaits } from './stored-lines'
+import { answeredLinesOf, storedLinesOf, withoutDeniedWaits } from './stored-lines'
 
 export type NamespaceChange = {
   /** Replaces the lines. */
@@ -45,7 +45,7 @@ export function changeLines(
   const staged = new Map<string, StagedLines>()
   const { workspace, paths } = editPolicies(assessment.workspace, new Set(namespaces), ({ namespace }, edits) => {
     const view = viewOf(assessment, namespace)
-    const current = withoutDeniedWaits(view, currentLinesOf(view))
+    const current = withoutDeniedWaits(view, answeredLinesOf(view))
     const wanted = change(view, current)
     if (wanted === undefined) return
     const { lines = current, allowed = [], noted = [], closes = [], parts = [] } = wanted
@@ -107,7 +107,7 @@ function withAllowed(view: Assessed, lines: NamespaceLines, added: NamespaceLine
   const permits = new Map([...lines.permits, ...added.permits].map((permit) => [keyOfPermit(permit), permit]))
   // The id is allowed again after its denial was deleted, or its connection now needs a rule.
   const isLifted = (note: AccessLine): boolean =>
-    note.verb === 'deny' && !isStillDecided(view.decisions, note) && isAllowedAgain(note, added.permits)
+    isUndoneDenial(view.decisions, note) && isAllowedAgain(note, added.permits)
   const notes = lines.notes.filter((note) => note.verb === 'wait' || !(news.has(note.id) || isLifted(note)))
   return { permits: withFacts([...permits.values()], decided), notes: [...notes, ...added.notes].map(decided) }
 }

@@ -8,7 +8,7 @@ import { containsEnd } from '#policies/access/beyond'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { idOfMemberRule, judgeNextMember } from '#policies/assessment/group-rules'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { isStillDecided } from '#policies/assessment/written-rules'
+import { isStatedEnd } from '#policies/assessment/written-rules'
 import {
   allNeedsOfGroup,
   chosenWidening,
@@ -92,6 +92,8 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
   // A group that was only typed into the decisions, or deleted there, has an item of its own.
   const namesChosen = ({ memberOf = {} }: LineFacts): boolean =>
     Object.values(memberOf).some((pods) => pods !== undefined && chosen.some((group) => containsEnd(group, pods)))
+  const namesRemoved = (facts: LineFacts): boolean =>
+    groupsOfLine(facts).some((pods) => !isStatedEnd(assessment.decisions, pods))
   const isOfReplacedGroup = (facts: LineFacts): boolean =>
     groupsOfLine(facts).some((pods) =>
       stated.map(endOfLabeledPods).some((group) => containsEnd(group, pods) && !containsEnd(pods, group)),
@@ -104,8 +106,7 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
       const stored = lines.permits[at] ?? permit
       if (permit.facts.scope === 'member' && (isOfReplacedGroup(stored.facts) || isOfOtherGroup(stored.facts)))
         return stored
-      if (permit.facts.scope === 'group')
-        return namesChosen(permit.facts) && !isStillDecided(assessment.decisions, permit.facts) ? [] : permit
+      if (permit.facts.scope === 'group') return namesChosen(permit.facts) && namesRemoved(permit.facts) ? [] : permit
       const noted = withGroupsOfEnds(assessment, permit)
       if (namesChosen(noted.facts)) return noted
       return namesChosen(permit.facts) ? withoutNewGroups(noted, permit.facts) : permit

@@ -5,26 +5,17 @@ import { normalizeName } from '#objects/model/name-policy'
 import type { AccessEnd } from '#policies/access/access'
 import { rangeEnds } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
-import { deniesSet } from '#policies/access/access-line'
 import { distinctEnds, printAccessEnd } from '#policies/access/access-text'
 import { isOneAddress } from '#policies/access/index-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { targetOfView } from '#policies/assessment/target-of-view'
-import { compile } from '#policies/compile/compile'
-import { denialsOf } from '#policies/decisions/decided-needs'
-import { accessOfSet, portRangeOfDenial, setDenialsOf, setOfLine } from '#policies/decisions/denied-sets'
-import { namespaceAt } from '#policies/decisions/stored-ends'
-import { needsOfDenial } from '#policies/items/codes/connection-admitted'
+import { accessOfSet, portRangeOfDenial, setOfLine } from '#policies/decisions/denied-sets'
 import type { SetOfItem } from '#policies/items/sets-of-item'
 import { deniedNamespaceOf } from '#policies/items/sets-of-item'
 import { isGone } from '#policies/needs/lifetime'
 import type { End, Need } from '#policies/needs/need'
-import { anyAddress, ownersOf, sides } from '#policies/needs/need'
+import { anyAddress, ownersOf } from '#policies/needs/need'
 import { selectionOf } from '#policies/record/select-pods'
-import type { Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
-import type { NamespaceLines } from '#policies/store/permits'
-import { isSet } from '#policies/store/titled-ends'
 import { withGroupsOfDenial } from './line-groups'
 import { notesOfNeed } from './unruled-lines'
 
@@ -108,41 +99,6 @@ export function lineWithDenial(
         by,
       })
     })
-}
-
-/** Returns the lines of a namespace's denials that have none, as after a person has typed one. */
-export function missingDenialLines(view: Assessed, stored: NamespaceLines): readonly AccessLine[] {
-  const { denials, byId } = view.decisions
-  const known = new Set(stored.notes.flatMap(({ verb, id }) => (verb === 'deny' ? id : [])))
-  const missing = denials.filter((denial) => !isSet(denial) && !known.has(denial.id) && hasEndHere(view, denial))
-  const recorded = new Map<string, Need>()
-  // The denial of the failed public clients has no single address.
-  for (const need of missing.length === 0 ? [] : view.needs)
-    for (const { id, source } of denialsOf(view, need))
-      if (source === need.source.title && !recorded.has(id)) recorded.set(id, need)
-  const ofConnections = [...new Map(missing.map((denial) => [denial.id, denial])).values()].flatMap((denial) => {
-    const { id } = denial
-    const need = recorded.get(id) ?? needsOfDenial(view, denial)[0]
-    return need === undefined ? [] : linesOfDeniedNeed(view, need, { id, reason: byId.get(id)?.reason })
-  })
-  return [...ofConnections, ...missingSetLines(view, stored)]
-}
-
-/** Leaves out a set that would take access away. Its item says so first, and has the choice that stores it. */
-function missingSetLines(view: Assessed, stored: NamespaceLines): readonly AccessLine[] {
-  const known = new Set(stored.notes.filter(deniesSet).map(({ id }) => id))
-  return setDenialsOf(view.decisions)
-    .filter((denial) => !known.has(denial.id) && hasEndHere(view, denial))
-    .flatMap((denial) =>
-      linesOfDeniedSet(view, { denial, need: undefined }, { reason: view.decisions.byId.get(denial.id)?.reason }),
-    )
-    .filter(
-      (line) => compile({ permits: stored.permits, notes: [line] }, targetOfView(view).platform).denied.size === 0,
-    )
-}
-
-function hasEndHere({ decisions, namespace }: Assessed, denial: Denial): boolean {
-  return sides.some((side) => namespaceAt(decisions, denial, side) === namespace)
 }
 
 /** The address that stands for any server of a prediction is no end of a denial. */

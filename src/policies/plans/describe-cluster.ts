@@ -16,7 +16,7 @@ import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import { factsOfDns } from '#policies/store/platform'
 import { permitsForDns } from './draft-permits'
-import { currentLinesOf } from './stored-lines'
+import { storedLinesOf } from './stored-lines'
 import { selectorEndOf } from './workload-ends'
 
 export function workloadFinderOf(assessment: ClusterAssessment): WorkloadFinder {
@@ -40,7 +40,7 @@ export function platformLineOf(view: Assessed): PlatformLine {
   const mesh = meshOf(context.cluster)
   return {
     ...platform,
-    ...(!isRunningCluster(view) && platformOfRules(view, currentLinesOf(view))),
+    ...(!isRunningCluster(view) && platformOfRules(view, storedLinesOf(view))),
     kind: stored?.kind ?? kind,
     allowsNames: canAllowNames(context),
     dns: { servers: distinctEnds(queries.map(({ server }) => server)), ports: queries.flatMap(({ ports }) => ports) },

@@ -19,7 +19,7 @@ import { homeFileOf, parseAccessOf, parseTextOf } from '#policies/store/decision
 import type { Workspace } from '#policies/store/workspace'
 import { accessFileOf, rememberedDirections, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { platformLineOf, workloadFinderOf } from './describe-cluster'
-import { currentLinesOf } from './stored-lines'
+import { answeredLinesOf } from './stored-lines'
 import { adoptEdits } from './upgrade/adopt-edits'
 import { withWaits } from './wait-lines'
 
@@ -72,7 +72,7 @@ function storedNamespaceOf(view: Assessed, conversion: Conversion | undefined): 
     namespace,
   )
   const line = namespaceLineOf(target, stored, rememberedDirections(namespace, input))
-  const lines = withWaits(view, currentLinesOf(view))
+  const lines = withWaits(view, answeredLinesOf(view))
   return { target, line, ...(stored === undefined ? adoptEdits(view, lines, conversion?.compiled) : { lines }) }
 }
 

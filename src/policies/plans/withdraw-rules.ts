@@ -10,7 +10,7 @@ import type { RuleAccess } from '#policies/access/access-of'
 import { printAccess } from '#policies/access/access-text'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
-import { withStatedGroups } from '#policies/assessment/written-rules'
+import { withoutDeletedGroups } from '#policies/assessment/written-rules'
 import type { Compilation } from '#policies/compile/compile'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
 import type { ClosedPart } from '#policies/items/item'
@@ -112,7 +112,7 @@ export function applyWithdrawals(view: Assessed, lines: NamespaceLines, all: rea
 
 /** Returns what a permit keeps. It can stand for several rules, such as the blocks of the internet. */
 function remainsOf(view: Assessed, permit: Permit, withdrawn: readonly WithdrawnRule[]): readonly Permit[] {
-  const facts = withStatedGroups(view.decisions, permit.facts)
+  const facts = withoutDeletedGroups(view.decisions, permit.facts)
   // The rule of a group whose line a person has deleted goes, and the member gets its own.
   if (facts !== permit.facts) return facts.scope === 'group' ? [] : [{ ...permit, facts }]
   const side = peerSideOf(permit)

@@ -23,7 +23,8 @@ import { writeCopy } from '#policies/reconcile/write-copy'
 import { closedCluster } from '#policies/store/closed-cluster'
 import { isReviewFile } from '#policies/store/decisions'
 import { parseDecisions } from '#policies/store/decisions-text'
-import { decisionsOfWorkspace, parseInput } from '#policies/store/workspace'
+import { decisionsOfWorkspace } from '#policies/store/join-decisions'
+import { parseInput } from '#policies/store/workspace'
 import type { Outcome } from './close-namespaces'
 
 type CopyState = {

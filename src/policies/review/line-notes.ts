@@ -3,16 +3,14 @@
 import type { Finding } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
-import type { AccessLine } from '#policies/access/access-line'
-import { accessFile, namespacesOfLine } from '#policies/access/access-line'
+import { accessFile } from '#policies/access/access-line'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { hasRuleDifferences } from '#policies/reconcile/compare-lines'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { compareSource, describeDifferences } from '#policies/source/compare-source'
 import { decisionsFile } from '#policies/store/decisions'
-import { linesWithEndIn } from '#policies/store/permits'
-import { isConverted } from '#policies/store/workspace'
+import { waitsWithoutCopy } from '#policies/store/upgrade/second-copies'
 
 export function disagreementNotes({ workspace }: Edited, view: Assessed): readonly Finding[] {
   const { namespace, input } = view
@@ -37,14 +35,8 @@ export function disagreementNotes({ workspace }: Edited, view: Assessed): readon
   ]
 }
 
-/** In an earlier format, a wait has a line in each file, and deleting that of the decisions allows its connection for good. */
 function unlistedWaitNotes({ decisions, namespace, workspace }: Assessed): readonly Finding[] {
-  const isUnlisted = (line: AccessLine): boolean => {
-    const { verb, id, waitId = id } = line
-    if (verb !== 'wait' || namespacesOfLine(line)[0] !== namespace || isConverted(workspace, namespace)) return false
-    return !decisions.waits.some((wait) => wait.id === waitId) && !decisions.byId.has(id)
-  }
-  const unlisted = linesWithEndIn(decisions.access.lines, namespace).filter(isUnlisted)
+  const unlisted = waitsWithoutCopy(workspace, decisions, namespace)
   return [...groupBy(unlisted, ({ id }) => id)].map(([, [{ title }]]) =>
     reviewFinding('review.lines-differ', {
       message: `${title} waits in ${accessFile}, but not in ${decisionsFile}, so it stays allowed for good`,

@@ -5,7 +5,7 @@ import { refOf } from '#objects/model/meta'
 import { isOfPortolan } from '#policies/access/access-of'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { storeAccess } from '#policies/plans/store-access'
-import { currentLinesOf } from '#policies/plans/stored-lines'
+import { answeredLinesOf } from '#policies/plans/stored-lines'
 import { adoptEdits } from '#policies/plans/upgrade/adopt-edits'
 import { isUnlocked } from '#policies/reconcile/own-policies'
 import { folderOf, policiesOfFolder } from '#policies/reconcile/target'
@@ -65,7 +65,7 @@ export function rejectEarlierEdits(workspace: Workspace, namespaces: readonly st
   const table = workloadsOfStore(storeOf(convertNamespaces(workspace, namespaces, setting)))
   const differences = namespaces.flatMap((namespace) => {
     const view = viewOf(assessment, namespace)
-    const { lines, disabled = [] } = adoptEdits(view, currentLinesOf(view))
+    const { lines, disabled = [] } = adoptEdits(view, answeredLinesOf(view))
     const describe =
       (problem: string) =>
       (permit: Permit): string => {

@@ -1,21 +1,16 @@
 /** The files of each namespace that a review reads and may edit. */
 
 import { getOrAdd } from '#base/get-or-add'
-import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import type { Access } from '#policies/access/access'
-import type { AccessLine } from '#policies/access/access-line'
 import { type EditablePolicy, editablePoliciesIn } from '#policies/access/access-of'
-import { findMarkedAccess, linesOfMarks, type MarkedAccess } from '#policies/files/older-rules'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
 import { withoutTrials } from '#policies/trial/list-trials'
 import { accessFormat } from './access-file'
-import { answering, orphanedWaits, unansweredWaits } from './answers'
-import { closedCluster } from './closed-cluster'
 import type { DecisionStore, StoredFile, StoredInput } from './decision-store'
 import {
   homeFileOf,
@@ -23,19 +18,14 @@ import {
   joinStores,
   ownFilesOf,
   parseAccessOf,
-  parseDecisionsOf,
   parseTextOf,
   storedInputOf,
   withFiles,
 } from './decision-store'
-import type { Decisions, Wait } from './decisions'
-import { accessPathOf, decisionsFile, indexDecisions } from './decisions'
-import type { DecisionsFile } from './decisions-text'
+import { accessPathOf, decisionsFile } from './decisions'
 import { olderDecisionsHeader } from './decisions-text'
-import { decisionsOfLines, joinDecisionsFiles, statementsOf } from './line-decisions'
-import { rejectLostDecisions } from './lost-decisions'
+import { statementsOf } from './line-decisions'
 import type { NamespaceLines } from './permits'
-import { joinLines, linesOutside } from './permits'
 
 export type NamespaceInput = StoredInput & {
   /** Namespaces in one plain directory share this map. */
@@ -104,41 +94,6 @@ export function rejectBrokenDecisions({ store }: NamespaceInput): void {
   for (const file of files) parseAccessOf(file)
 }
 
-export function decisionsOfWorkspace(workspace: Workspace): Decisions {
-  const inputs = [...workspace.values()]
-  const [own, inherited] = [ownFilesOf(storeOf(workspace)), inheritedFilesOf(storeOf(workspace))]
-  const staged = [...workspace.keys()].filter((namespace) => workspace.get(namespace)?.staged !== undefined)
-  const stagedIn = groupBy(staged, (namespace) => accessFileOf(workspace, namespace)?.path)
-  const ownLines = [
-    ...own.flatMap((file) => linesOutside(parseAccessOf(file), new Set(stagedIn.get(file.path)))),
-    ...inputs.flatMap((input) => (input.staged === undefined ? [] : linesOfStaged(input.staged))),
-  ]
-  const decisions = joinDecisions([
-    ...inherited.map((file) => forEveryCluster(parseDecisionsOf(file))),
-    ...own.flatMap((file) => [parseTextOf(file), statementsOf(parseAccessOf(file))]),
-    decisionsOfLines(ownLines),
-  ])
-  // The queries that the DNS proxy passes are part of another line's connection.
-  const lines = [...inherited.flatMap((file) => parseAccessOf(file).lines), ...ownLines].filter(
-    ({ lookups }) => lookups === undefined,
-  )
-  for (const file of own) rejectLostDecisions(file, decisions, staged)
-  const namespaces = [...new Set([...own.flatMap((file) => parseAccessOf(file).namespaces), ...staged])]
-  const converted = new Set(own.flatMap((file) => [...parseAccessOf(file).context.namespaces.keys()]))
-  const waits = unansweredWaits([...decisions.waits, ...orphanedWaits(decisions, lines, converted)], lines)
-  return {
-    ...decisions,
-    waits,
-    access: {
-      namespaces,
-      olderNamespaces: own.flatMap((file) => parseAccessOf(file).olderNamespaces ?? []),
-      lines: [...lines.map(answering(lines, waits)), ...linesOfOlderWaits(workspace, waits, lines)],
-    },
-  }
-}
-
-const linesOfStaged = memoize((staged: StagedLines) => joinLines([staged]))
-
 /** Returns the decisions file beside which the access of a namespace is stored, or will be. */
 export function accessFileOf(workspace: Workspace, namespace: string): StoredFile | undefined {
   const input = workspace.get(namespace)
@@ -156,40 +111,6 @@ const pathsByNamespace = memoize(
     ),
 )
 
-/** Returns the access of the waits that have none stored, from the comments of their rules. */
-function linesOfOlderWaits(
-  workspace: Workspace,
-  waits: readonly Wait[],
-  stored: readonly AccessLine[],
-): readonly AccessLine[] {
-  if (waits.length === 0) return []
-  const known = new Set(stored.flatMap(({ verb, id, waitId = id }) => (verb === 'wait' ? waitId : [])))
-  const ids = waits.map(({ id }) => id).filter((id) => !known.has(id))
-  if (ids.length === 0) return []
-  const marked = [...workspace.keys()].flatMap((namespace) => markedAccessIn(workspace, namespace, ids))
-  const marksByAccess = groupBy(marked, ({ access }) => access)
-  const shared = new Set(
-    marked.filter(({ id, access }) => marksByAccess.get(access)?.some((other) => other.id !== id)).map(({ id }) => id),
-  )
-  return linesOfMarks(marked.filter(({ id }) => ids.includes(id))).map((line) => ({
-    ...line,
-    verb: 'wait',
-    hasSharedLabels: shared.has(line.id),
-  }))
-}
-
-/** Returns the access that the comments in a namespace's files mark. With `ids`, it reads only the files that have one of them. */
-export function markedAccessIn(
-  workspace: Workspace,
-  namespace: string,
-  ids?: readonly string[],
-): readonly MarkedAccess[] {
-  const input = workspace.get(namespace)
-  if (input === undefined || input.isApplied) return []
-  const policies = policiesInFiles(workspace, namespace)
-  return findMarkedAccess({ files: input.files, parsed: parseInput(namespace, input), policies }, ids)
-}
-
 /** Returns the policies of a namespace that its files have. A trial is temporary, and so is left out. */
 export function policiesInFiles(workspace: Workspace, namespace: string): readonly EditablePolicy[] {
   const input = workspace.get(namespace)
@@ -201,26 +122,6 @@ export function lastingPoliciesIn({ cluster }: ParsedFiles, namespace: string): 
 }
 
 const lastingPolicies = memoize((cluster: Cluster) => withoutTrials(cluster))
-
-/**
- * Returns the decisions of a shared file that hold in every cluster.
- * An accepted risk and a retired connection depend on the record of one cluster, so each cluster decides them itself.
- */
-function forEveryCluster(file: DecisionsFile): DecisionsFile {
-  return { ...file, decisions: file.decisions.filter(({ verb, id }) => verb === 'deny' || id === closedCluster.id) }
-}
-
-/** Returns everything that the files decide. */
-export function decisionsOfFiles(files: readonly StoredFile[]): Decisions {
-  const lines = files.flatMap((file) => parseAccessOf(file).lines).filter(({ lookups }) => lookups === undefined)
-  return { ...joinDecisions(files.map(parseDecisionsOf)), access: { namespaces: [], lines } }
-}
-
-function joinDecisions(files: readonly DecisionsFile[]): Decisions {
-  const { decisions, asked, removals, patterns, waits, groups } = joinDecisionsFiles(files)
-  const removed = new Set(removals.flatMap(({ id, title }) => [id, title]))
-  return { ...indexDecisions(decisions, asked, patterns, waits, groups), removed }
-}
 
 /** The directions to which an earlier review has limited a namespace. It is empty if both are closed. */
 export function rememberedDirections(namespace: string, input: NamespaceInput): readonly Direction[] {

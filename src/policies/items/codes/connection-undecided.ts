@@ -29,7 +29,7 @@ import {
   ownersOf,
 } from '#policies/needs/need'
 import { opensNamespace } from '#policies/patterns/pattern'
-import { markedAccessIn } from '#policies/store/workspace'
+import { hasExactLines, linesMarkedWith } from '#policies/store/upgrade/lines-of-comments'
 import { linesContaining } from '../admitting-lines'
 import { isOfKnownChangingPeer } from '../changing-peers'
 import { acceptance, blocking, type Choice, choice } from '../choices'
@@ -84,13 +84,12 @@ export function idOfWideAcceptance(need: Need): string {
 /** True for an unexplained call whose rule has outlived its stored access, as after a merge that took one side. It may have waited. */
 function hasLostItsLine(view: Assessed, need: Need): boolean {
   const { decisions, workspace, namespace } = view
-  const { namespaces, olderNamespaces = [] } = decisions.access
-  if (!namespaces.includes(namespace) || olderNamespaces.includes(namespace)) return false
+  if (!hasExactLines(decisions.access, namespace)) return false
   return (
     view.verdictOf(need).kind === 'allowed' &&
     idsOfAccess(need).every((id) => linesWithId(decisions, id).length === 0) &&
     isUnexplained(view, need) &&
-    markedAccessIn(workspace, namespace, [idOfNeed(need)]).some(({ id }) => id === idOfNeed(need))
+    linesMarkedWith(workspace, [namespace], [idOfNeed(need)]).length > 0
   )
 }
 

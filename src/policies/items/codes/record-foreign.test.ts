@@ -3,7 +3,7 @@ import { createContext } from '#diagnosis/context/context'
 import type { RecordOrigin } from '#flows/record-origin'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import { parseManifestText } from '#objects/manifests/parse-text'
-import { decisionsOfWorkspace } from '#policies/store/workspace'
+import { decisionsOfWorkspace } from '#policies/store/join-decisions'
 import { foreignRecordItems } from './record-foreign'
 
 const objects = `

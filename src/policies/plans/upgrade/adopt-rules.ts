@@ -23,7 +23,7 @@ import { idOfAdopted } from '#policies/store/item-id'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { factsOfDns } from '#policies/store/platform'
-import { markedAccessIn } from '#policies/store/workspace'
+import { markedAccessIn } from '#policies/store/upgrade/lines-of-comments'
 
 /**
  * Returns the lines of a namespace. `older` are those of format 1, which can be wider than their rules, and only supply the

@@ -11,17 +11,18 @@ import { endOfOwner } from '#policies/decisions/pattern-of-need'
 import { exceptionsTo } from '#policies/decisions/stated-patterns'
 import type { Deployed } from '#policies/files/deployed-objects'
 import { joinDeployed } from '#policies/files/deployed-objects'
-import { linesOfMarks } from '#policies/files/older-rules'
 import { isGone } from '#policies/needs/lifetime'
 import { isPods, type Pattern, type PatternEnd, type PodsEnd } from '#policies/patterns/pattern'
 import { labelSetsOf } from '#policies/patterns/pattern-scope'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Decisions } from '#policies/store/decisions'
+import { decisionsOfWorkspace } from '#policies/store/join-decisions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
+import { linesOfComments } from '#policies/store/upgrade/lines-of-comments'
 import type { Workspace } from '#policies/store/workspace'
-import { decisionsOfWorkspace, markedAccessIn, parseInput } from '#policies/store/workspace'
+import { parseInput } from '#policies/store/workspace'
 import { type ClusterMatch, matchClusters, type SourcedWorkload } from './match-clusters'
 
 /** `directory` is its entry directory, as the user named it. */
@@ -137,10 +138,8 @@ function sourcedWorkloadsOf(deployed: Deployed | undefined): readonly SourcedWor
 /** A pattern is not among the lines, because only its own line says whether it is an exception. */
 const waysOfAnswers: ReadonlySet<AccessLine['by']> = new Set(['id', 'bulk', 'answer', 'adopted'])
 
-/** The files of a release before 0.11.0 have their answers only in their rules. */
 function allowedLinesOf(workspace: Workspace, { access, waits }: Decisions): readonly AccessLine[] {
-  const older = [...workspace.keys()].filter((namespace) => !access.namespaces.includes(namespace))
-  const marked = linesOfMarks(older.flatMap((namespace) => markedAccessIn(workspace, namespace)))
+  const marked = linesOfComments(workspace, access, workspace.keys())
   const waiting = new Set(waits.map(({ id }) => id))
   return [...access.lines, ...marked].filter(
     ({ verb, by, id, waitId = id }) => verb !== 'deny' && waysOfAnswers.has(by) && !waiting.has(waitId),

@@ -1,0 +1,90 @@
+/** The formats 1 and 2 have each denial and wait in the decisions file too, and that copy counts. This applies it to the lines. */
+
+import type { AccessEnd } from '#policies/access/access'
+import { namespaceOfEnd } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
+import { deniesSet } from '#policies/access/access-line'
+import type { Assessed } from '#policies/assessment/namespace-view'
+import { isHeld } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
+import { compile } from '#policies/compile/compile'
+import { denialsOf } from '#policies/decisions/decided-needs'
+import { setDenialsOf } from '#policies/decisions/denied-sets'
+import { namespaceAt } from '#policies/decisions/stored-ends'
+import { needsOfDenial } from '#policies/items/codes/connection-admitted'
+import type { Need } from '#policies/needs/need'
+import { sides } from '#policies/needs/need'
+import { linesOfDeniedNeed, linesOfDeniedSet } from '#policies/plans/denial-lines'
+import { compileFiles } from '#policies/reconcile/compile-files'
+import type { Denial } from '#policies/store/decisions'
+import type { NamespaceLines } from '#policies/store/permits'
+import { withChangedFacts } from '#policies/store/permits'
+import { isSet } from '#policies/store/titled-ends'
+import { isUndoneDenial } from '#policies/store/upgrade/second-copies'
+import { isConverted } from '#policies/store/workspace'
+
+/** `lostWaits` are the `wait` lines that no decisions of this review list, and that no denial has ended. */
+export function followDecisionsFile(
+  view: Assessed,
+  stored: NamespaceLines,
+  lostWaits: readonly AccessLine[],
+): NamespaceLines {
+  const deleted = new Set(lostWaits.flatMap((line) => (hasOlderClientFiles(view, line) ? line.id : [])))
+  const followed = withChangedFacts(
+    { ...stored, notes: stored.notes.filter((note) => !isEndedDenial(view, stored, note)) },
+    ({ verb, id }) => (verb === 'wait' && deleted.has(id) ? { verb: 'allow', hasSharedLabels: false } : undefined),
+  )
+  const listed = linesOfListedDenials(view, followed)
+  const isReplaced = ({ verb, id }: AccessLine): boolean => verb === 'deny' && listed.some((line) => line.id === id)
+  return { ...followed, notes: [...followed.notes.filter((note) => !isReplaced(note)), ...listed] }
+}
+
+/** Whoever deletes a denial gets its question again. A range leaves the connection out until that is answered. */
+function isEndedDenial(view: Assessed, stored: NamespaceLines, note: AccessLine): boolean {
+  // The running command stores a denial after its line.
+  if (view.input.staged !== undefined || !isUndoneDenial(view.decisions, note)) return false
+  return !compileFiles(targetOfView(view), stored).effective.has(note)
+}
+
+/** In an earlier format, a wait is in the decisions of its client's namespace, and deleting it there allows the connection. */
+function hasOlderClientFiles({ assessment, workspace }: Assessed, { clients, servers }: AccessLine): boolean {
+  const namespacesAt = (ends: readonly AccessEnd[]): readonly string[] =>
+    ends.flatMap((end) => namespaceOfEnd(end) ?? [])
+  const [home = ''] = namespacesAt([...clients, ...servers])
+  return namespacesAt(clients).every((namespace) => isHeld(assessment, namespace)) && !isConverted(workspace, home)
+}
+
+/** Returns the lines of a namespace's denials that only the decisions file lists. */
+function linesOfListedDenials(view: Assessed, stored: NamespaceLines): readonly AccessLine[] {
+  const { denials, byId } = view.decisions
+  const known = new Set(stored.notes.flatMap(({ verb, id }) => (verb === 'deny' ? id : [])))
+  const missing = denials.filter((denial) => !isSet(denial) && !known.has(denial.id) && hasEndHere(view, denial))
+  const recorded = new Map<string, Need>()
+  // The denial of the failed public clients has no single address.
+  for (const need of missing.length === 0 ? [] : view.needs)
+    for (const { id, source } of denialsOf(view, need))
+      if (source === need.source.title && !recorded.has(id)) recorded.set(id, need)
+  const ofConnections = [...new Map(missing.map((denial) => [denial.id, denial])).values()].flatMap((denial) => {
+    const { id } = denial
+    const need = recorded.get(id) ?? needsOfDenial(view, denial)[0]
+    return need === undefined ? [] : linesOfDeniedNeed(view, need, { id, reason: byId.get(id)?.reason })
+  })
+  return [...ofConnections, ...linesOfListedSets(view, stored)]
+}
+
+/** Leaves out a set that would take access away. Its item says so first, and has the choice that stores it. */
+function linesOfListedSets(view: Assessed, stored: NamespaceLines): readonly AccessLine[] {
+  const known = new Set(stored.notes.filter(deniesSet).map(({ id }) => id))
+  return setDenialsOf(view.decisions)
+    .filter((denial) => !known.has(denial.id) && hasEndHere(view, denial))
+    .flatMap((denial) =>
+      linesOfDeniedSet(view, { denial, need: undefined }, { reason: view.decisions.byId.get(denial.id)?.reason }),
+    )
+    .filter(
+      (line) => compile({ permits: stored.permits, notes: [line] }, targetOfView(view).platform).denied.size === 0,
+    )
+}
+
+function hasEndHere({ decisions, namespace }: Assessed, denial: Denial): boolean {
+  return sides.some((side) => namespaceAt(decisions, denial, side) === namespace)
+}
