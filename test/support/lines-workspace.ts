@@ -59,7 +59,7 @@ export function shopOf(
 /** Returns the policies of shop after `reconcile`. */
 export function reconciled(files: Files, change: Pick<LinesChange, 'before' | 'after'> & Partial<LinesChange>): Files {
   const { workspace, target } = shopOf([], files)
-  const whole = { allowed: new Set<string>(), reprinted: [], closes: [], parts: [], ...change }
+  const whole = { allowed: new Set<string>(), closes: [], parts: [], ...change }
   return editPolicies(workspace, ['shop'], (_folder, edits) => reconcile(target, whole, edits)).workspace.get('shop')
     .files
 }
