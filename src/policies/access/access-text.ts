@@ -33,7 +33,7 @@ export function printAccessEnds(ends: readonly AccessEnd[]): string {
 }
 
 function sortedOnce(texts: readonly string[]): readonly string[] {
-  return [...new Set(texts)].sort()
+  return texts.length < 2 ? texts : [...new Set(texts)].sort()
 }
 
 export const printAccessEnd = memoize((end: AccessEnd): string => {

@@ -2,6 +2,7 @@
 
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import type { Prefix } from '#base/prefix'
 import { dnsPort } from '#flows/identify-peer'
 import type { Labels } from '#flows/ip-owner'
@@ -24,6 +25,12 @@ import type { RulePart } from './item'
 
 export type AllowingRules = { readonly direction: Direction; readonly matched: readonly RuleAtPort[] }
 
+const firstOfEachClass = memoize((uses: readonly ClassifiedUse[]): readonly ClassifiedUse[] => {
+  const keyOf = ({ pair }: ClassifiedUse): string =>
+    `${pair.source.of.id} ${pair.target.of.id} ${pair.target.via?.address} ${pair.port}`
+  return [...groupBy(uses, keyOf).values()].map(([first]) => first)
+})
+
 /** The allow rules that match a need in some directions. */
 export function allowingRules(
   assessed: Judging & Pick<Assessed, 'verdictOf'>,
@@ -31,13 +38,10 @@ export function allowingRules(
   directions: readonly Direction[],
   more: readonly ClassifiedUse[] = [],
 ): readonly AllowingRules[] {
-  const uses = [...assessed.usesOf(need), ...more].filter(
-    ({ isProbe }) => !isProbe || assessed.verdictOf(need).kind !== 'exempt',
-  )
-  const classes = groupBy(
-    uses,
-    ({ pair }) => `${pair.source.of.id} ${pair.target.of.id} ${pair.target.via?.address} ${pair.port}`,
-  )
+  const own = assessed.usesOf(need)
+  const all = more.length === 0 ? own : [...own, ...more]
+  const skipsProbes = all.some(({ isProbe }) => isProbe) && assessed.verdictOf(need).kind === 'exempt'
+  const uses = firstOfEachClass(skipsProbes ? all.filter(({ isProbe }) => !isProbe) : all)
   // A flow lacks the name of its job, which the next pod has.
   const hasJob = ownersOf(need).some(({ isScheduled }) => isScheduled)
   return directions.map((direction) => {
@@ -48,7 +52,7 @@ export function allowingRules(
       )
     }
     const matched: RuleAtPort[] = []
-    for (const [use] of classes.values()) {
+    for (const use of uses) {
       matched.push(...at(use.pair))
       if (hasJob) matched.push(...at(nextPair(assessed, use)).filter(({ isCertain }) => isCertain))
     }

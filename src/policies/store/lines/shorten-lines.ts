@@ -6,6 +6,7 @@
 import { undefinedOnError } from '#base/failure'
 import { groupBy } from '#base/group-by'
 import { invariant } from '#base/invariant'
+import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { AccessEnd } from '#policies/access/access'
 import { directions, everyone, namespaceOfEnd } from '#policies/access/access'
@@ -48,7 +49,9 @@ export function rowsOfDecision(
     const row = chooseStatedRow(context, stated, lines, atomsOfRow)
     take(row, atomsOfRow(row))
   }
-  const isMissing = (line: AccessLine): boolean => atomsOf([line], context).some((atom) => missing.has(atom))
+  const atomsOfLine = memoize((line: AccessLine) => atomsOf([line], context))
+  const isMissing = (line: AccessLine): boolean =>
+    missing.size > 0 && atomsOfLine(line).some((atom) => missing.has(atom))
   const findRows = (line: AccessLine): void => {
     if (!isMissing(line)) return
     for (const row of candidatesOf(context, line, lines)) {
