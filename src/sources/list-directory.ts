@@ -1,6 +1,7 @@
 /** Lists the manifest files under a directory in a stable order. */
-import { readdir, realpath, stat } from 'node:fs/promises'
-import { join } from '#system/paths'
+import { type Dirent, readdirSync, statSync } from 'node:fs'
+import { undefinedOnError } from '#base/failure'
+import { join, resolveLinks } from '#system/paths'
 import { explainFileError } from './explain-file-error'
 
 /**
@@ -23,19 +24,25 @@ export async function listDirectory(
 
 type Found = { readonly files: string[]; readonly ignored: string[]; readonly followsLink: (path: string) => boolean }
 
-/** `seen` holds real directory paths, so that a symlink loop terminates. */
+/** `seen` holds real directory paths, so that a symlink loop terminates. An asynchronous call would cost several times the CPU time. */
 async function walk(directory: string, found: Found, seen: Set<string>): Promise<void> {
-  const place = await realpath(directory).catch(explain(directory))
-  if (seen.has(place)) return
-  seen.add(place)
-  const entries = await readdir(directory, { withFileTypes: true }).catch(explain(directory))
+  let entries: Dirent[]
+  try {
+    const place = resolveLinks(directory)
+    if (seen.has(place)) return
+    seen.add(place)
+    entries = readdirSync(directory, { withFileTypes: true })
+  } catch (error) {
+    throw await explainFileError(directory, error)
+  }
+  const prefix = join(directory, '_').slice(0, -1)
   for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
     const { name } = entry
-    const path = join(directory, name)
+    const path = prefix + name
     const isHidden = name.startsWith('.')
     if (isHidden && !manifestFileName.test(name)) continue
     if (entry.isSymbolicLink() && !found.followsLink(path)) continue
-    const kind = entry.isFile() ? 'file' : await kindOf(path)
+    const kind = entry.isFile() ? 'file' : kindOf(path)
     if (kind === 'folder' && isHidden) continue
     if (kind === 'folder') await walk(path, found, seen)
     else if (kind === 'file' && !isHidden && manifestFileName.test(name)) found.files.push(path)
@@ -44,14 +51,8 @@ async function walk(directory: string, found: Found, seen: Set<string>): Promise
 }
 
 /** A broken symlink is treated as a file, so that reading it reports the error. */
-async function kindOf(path: string): Promise<'folder' | 'file' | 'other'> {
-  const stats = await stat(path).catch(() => undefined)
+function kindOf(path: string): 'folder' | 'file' | 'other' {
+  const stats = undefinedOnError(() => statSync(path))
   if (stats?.isDirectory() === true) return 'folder'
   return stats === undefined || stats.isFile() ? 'file' : 'other'
-}
-
-function explain(directory: string): (error: unknown) => Promise<never> {
-  return async (error) => {
-    throw await explainFileError(directory, error)
-  }
 }
