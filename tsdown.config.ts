@@ -14,6 +14,15 @@ const moveSwaggerPages: TsdownPlugin = {
   },
 }
 
+/** The YAML editor reads a debug variable for each token, and a read of `process.env` is a slow native call. */
+const dropYamlLogging: TsdownPlugin = {
+  name: 'drop-yaml-logging',
+  transform: {
+    filter: { id: /node_modules[\\/]yaml[\\/].*(?:parser|composer)\.js$/ },
+    handler: (code) => code.replaceAll(/\bnode_process\.env\.LOG_(?:TOKENS|STREAM)\b/g, 'false'),
+  },
+}
+
 const markCommonJs: TsdownPlugin = {
   name: 'mark-commonjs',
   generateBundle() {
@@ -58,7 +67,7 @@ export default defineConfig([
     alias: { '@opentelemetry/api': resolve('node_modules/@opentelemetry/api/dist/index.mjs') },
     outExtensions: () => ({ js: '.js' }),
     outputOptions: { dynamicImportInCjs: false, comments: { jsdoc: false } },
-    plugins: [moveSwaggerPages, markCommonJs, shareObjectShapes, escapeUnicode, listBundledPackages()],
+    plugins: [moveSwaggerPages, dropYamlLogging, markCommonJs, shareObjectShapes, escapeUnicode, listBundledPackages()],
     copy: [{ from: 'node_modules/@fastify/swagger-ui/static', to: 'dist/swagger-ui' }],
   },
   { ...shared, entry: { 'embedded-worker': 'src/broker/store/engines/embedded-worker.ts' }, format: 'esm' },

@@ -17,13 +17,18 @@ const commands = [
   'path shop/client shop/svc/web --from samples/shop',
   'policy matrix --from samples/policies',
   review,
-  `${review} --allow usual`,
+  `${review} --allow usual --deny febf6d34 --ask 548c4bc7`,
   review,
+  'policy allow shop/backup shop/api:8080 DIR',
+  'policy compile DIR',
   'completion bash',
 ]
 
 // A variable such as PORTOLAN_BROKER must not make the build contact a server.
 for (const name of Object.keys(process.env)) if (name.startsWith('PORTOLAN_')) delete process.env[name]
+process.env.KUBECONFIG = join(policies, 'no-kubeconfig')
+// Each command adds its own listeners.
+for (const emitter of [process, process.stdout, process.stderr]) emitter.setMaxListeners(0)
 process.chdir(root)
 rmSync(cacheDirectory, { recursive: true, force: true })
 process.stdout.write = () => true

@@ -124,11 +124,11 @@ export async function runReview(
     import('#sources/policies/open-policies'),
     openReviewInput(io, directory, flags),
   ])
-  tuneCompilerFor(context.cluster)
   const commandOf = (path: string, hasRecord = true): string =>
     commandFor(ownScope, path, hasRecord || reading.isOwnCluster ? options : chartOptions(flags))
   if (base !== undefined && directory !== undefined) {
     const { reviewChange } = await import('./review-change')
+    tuneCompilerFor(context.cluster)
     return reviewChange(io, {
       base,
       directory,
@@ -143,6 +143,8 @@ export async function runReview(
       openRecord: () => openRecord(io, withLabel),
     })
   }
+  const { reviewDirectory } = await import('./review-directory')
+  tuneCompilerFor(context.cluster)
   const files =
     directory === undefined
       ? undefined
@@ -152,7 +154,6 @@ export async function runReview(
             Promise.reject(withRepair(error, directory, command)),
           ),
         }
-  const { reviewDirectory } = await import('./review-directory')
   const printing = {
     origin,
     files,

@@ -1,5 +1,7 @@
 /** Process-wide settings that limit the time and the memory which V8 spends on a large review. */
+import { readdirSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
+import { undefinedOnError } from '#base/failure'
 import type { Cluster } from '#objects/model/cluster'
 import type { FlowSource } from '../input/broker-flows'
 
@@ -15,12 +17,25 @@ const version = Number.parseInt(process.versions.v8, 10)
 /**
  * Turns off the costly passes of the optimizing compiler for a cluster of some size.
  * A review runs thousands of functions, each for a moment, and optimizing them fully takes almost as long as running them.
+ * Call it after the lazy imports, because a chunk that loads later cannot use the code cache.
  */
 export function tuneCompilerFor({ pods }: Cluster): void {
-  if (pods.size < minPods || version > v8OfNode24) return
+  if (pods.size >= minPods) tuneCompiler()
+}
+
+const minDirectories = 30
+
+/** The same for a command that reads no pods. A directory of policies usually has a subdirectory for each namespace. */
+export function tuneCompilerForDirectory(directory: string): void {
+  const entries = undefinedOnError(() => readdirSync(directory, { withFileTypes: true })) ?? []
+  if (entries.filter((entry) => entry.isDirectory()).length >= minDirectories) tuneCompiler()
+}
+
+function tuneCompiler(): void {
+  if (version > v8OfNode24) return
   for (const pass of costlyPasses) setFlagsFromString(`--no-turbo-${pass}`)
   // Later versions have a cheaper compiler that comes first.
-  if (version === v8OfNode20) setFlagsFromString('--interrupt-budget=300000')
+  if (version === v8OfNode20) setFlagsFromString('--interrupt-budget=1500000')
 }
 
 /** A smaller record needs too little memory to be worth more garbage collections. */
