@@ -1,13 +1,15 @@
 /** Runs a command on the lines of a directory: reads its files, reads objects only if those are needed, writes, and prints the result. */
 
 import { readFile } from 'node:fs/promises'
-import { badArgument } from '#base/failure'
+import { badArgument, undefinedOnError } from '#base/failure'
+import { isGlob } from '#base/glob'
 import { shellCommand } from '#base/shell-command'
 import { selectsLiveCluster } from '#cli/input/read-inputs-objects'
 import { terminalStyle } from '#cli/io'
 import { printDay } from '#flows/instant'
 import { accessFile } from '#policies/access/access-line'
 import { parsePattern } from '#policies/patterns/parse-pattern'
+import { podEndsOf } from '#policies/patterns/pattern'
 import { hasArrow } from '#policies/patterns/typed-text'
 import { compileSource } from '#policies/source/compile-source'
 import { olderNamespacesAmong } from '#policies/source/convert-files'
@@ -28,12 +30,13 @@ import { listChangedFiles } from '#sources/policies/changed-files'
 import { guardsOnlyDecisions } from '#sources/policies/code-owners'
 import { deployedPiecesOf } from '#sources/policies/deployed-pieces'
 import { openEntryDirectory } from '#sources/policies/open-entry-directory'
-import type { PolicyStore } from '#sources/policies/open-policies'
+import type { OpenOptions, PolicyStore } from '#sources/policies/open-policies'
 import type { ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
 import type { Io } from '../io'
 import { isDataFormat, printData } from '../output'
 import { withRepair } from './conflict-repair'
+import { tuneCompilerForDirectory } from './tune-v8'
 
 export type LinesFlags = ContextFlags & { readonly reason?: string; readonly output: string }
 
@@ -46,24 +49,28 @@ export async function runLines(
   const choice = 'connection' in action ? choiceOfAction(action, flags.reason) : undefined
   const { charts, download, values } = flags
   const reading = { charts, download, values, snapshots: await snapshotsAmong(flags.from) }
-  const { store, namespaces } = await openEntryDirectory(directory, reading).catch((error) =>
-    Promise.reject(withRepair(error, directory)),
-  )
-  const workspace = new Map(namespaces.map((name) => [name, store.filesOf(name)]))
+  tuneCompilerForDirectory(directory)
   const place = directory === '.' ? '' : shellCommand` ${directory}`
   const commandOf: LinesSetting['commandOf'] = (verb, [client, server]) =>
     `${shellCommand`portolan policy ${verb} ${client} ${server}`}${place}`
-  const run = (objects: KnownObjects | undefined): LinesOutcome => {
+  const open = (allowedEnds?: readonly string[]): Promise<OpenedLines> =>
+    openLines(directory, { ...reading, allowedEnds }).catch((error) => Promise.reject(withRepair(error, directory)))
+  const runOn = (workspace: Workspace, objects: KnownObjects | undefined): LinesOutcome => {
     const setting = { today: printDay(Date.now() * 1000), objects, commandOf }
     return choice === undefined ? compileSource(workspace, setting) : setLines(workspace, choice, setting)
   }
-  if (choice === undefined) rejectEmptyDirectory(workspace, directory)
-  const { report: found, edited } = await withObjects(
-    io,
-    directory,
-    { ...flags, hasManifests: deploysWorkloads(store) },
-    run,
-  )
+  const decide = async (opened: OpenedLines): Promise<LinesOutcome & Pick<OpenedLines, 'store'>> => {
+    const { store, workspace } = opened
+    if (store.isPartial) {
+      // The whole directory has the hints of an error, and the policies that are evaluated with objects.
+      const outcome = undefinedOnError(() => runOn(workspace, undefined))
+      return outcome === undefined ? decide(await open()) : { ...outcome, store }
+    }
+    if (choice === undefined) rejectEmptyDirectory(workspace, directory)
+    const withManifests = { ...flags, hasManifests: deploysWorkloads(store) }
+    return { ...(await withObjects(io, directory, withManifests, (objects) => runOn(workspace, objects))), store }
+  }
+  const { report: found, edited, store } = await decide(await open(allowedEndsOf(choice, flags)))
   const isCheck = action.kind === 'check'
   if (!isCheck) await store.write(edited)
   const changed = [...new Set(listChangedFiles(edited, store).map(({ path }) => path))]
@@ -85,6 +92,24 @@ export async function runLines(
       : writeTerminal(layOutLines(report, layout), terminalStyle(io)),
   )
   return report.status === 'ready' ? 0 : 1
+}
+
+type OpenedLines = { readonly store: PolicyStore; readonly workspace: Workspace }
+
+async function openLines(directory: string, options: OpenOptions): Promise<OpenedLines> {
+  const { store, namespaces } = await openEntryDirectory(directory, options)
+  return { store, workspace: new Map(namespaces.map((name) => [name, store.filesOf(name)])) }
+}
+
+/** Returns the namespaces of an allowed connection, if it names them, and the files alone may decide it. */
+function allowedEndsOf(choice: LinesChoice | undefined, flags: LinesFlags): readonly string[] | undefined {
+  if (choice?.verb !== 'allow' || namesObjects(flags)) return undefined
+  const ends = podEndsOf(choice.pattern).map(({ namespace }) => namespace)
+  return ends.some(isGlob) ? undefined : ends
+}
+
+function namesObjects(flags: LinesFlags): boolean {
+  return flags.from !== undefined || selectsLiveCluster(flags)
 }
 
 function choiceOfAction(
@@ -132,7 +157,7 @@ async function withObjects(
   run: (objects: KnownObjects | undefined) => LinesOutcome,
 ): Promise<LinesOutcome> {
   let isRequired = false
-  if (!hasManifests && flags.from === undefined && !selectsLiveCluster(flags))
+  if (!hasManifests && !namesObjects(flags))
     try {
       return run(undefined)
     } catch (error) {
