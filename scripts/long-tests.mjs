@@ -35,7 +35,6 @@ export const longBackgroundTests = [
   'src/query/verdicts.property.test.ts',
   'test/check/recorded-plugins.test.ts',
   'test/review/compiled-company.test.ts',
-  'test/review/further-sequences.property.test.ts',
   'test/review/line-sequences.property.test.ts',
   // The simulation, which runs by default, tests the same parts of the review.
   'test/review/commands-agree.property.test.ts',

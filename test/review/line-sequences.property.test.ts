@@ -2,14 +2,10 @@
 import { expect, test } from 'vitest'
 import { checkSequences, printFault } from '../simulation/sequences/check-sequences'
 import { lineCommandsOf } from '../simulation/sequences/line-commands'
-import { defaultClusters, furtherClusters } from '../simulation/sequences/small-clusters'
+import { smallClusters } from '../simulation/sequences/small-clusters'
 
-test.each([...defaultClusters, ...furtherClusters])(
-  '$name: an edit of the lines equals its command',
-  { timeout: 600_000 },
-  async (cluster) => {
-    const { sequences, faults } = await checkSequences(cluster, 2, lineCommandsOf)
-    expect(faults.map(printFault)).toEqual([])
-    expect(sequences).toBeGreaterThan(100)
-  },
-)
+test.each(smallClusters)('$name: an edit of the lines equals its command', { timeout: 600_000 }, async (cluster) => {
+  const { sequences, faults } = await checkSequences(cluster, 2, lineCommandsOf)
+  expect(faults.map(printFault)).toEqual([])
+  expect(sequences).toBeGreaterThan(100)
+})

@@ -1,7 +1,7 @@
 /** Sequences of four commands that the exhaustive check of three does not reach. */
 import { expect, test } from 'vitest'
 import { checkSequence, printFault } from '../simulation/sequences/check-sequences'
-import { defaultClusters, furtherClusters } from '../simulation/sequences/small-clusters'
+import { smallClusters } from '../simulation/sequences/small-clusters'
 
 const sequences = [
   {
@@ -52,6 +52,6 @@ const sequences = [
 ]
 
 test.each(sequences)('$title', async ({ cluster, steps }) => {
-  const small = [...defaultClusters, ...furtherClusters].find(({ name }) => name === cluster)
+  const small = smallClusters.find(({ name }) => name === cluster)
   expect((await checkSequence(small, steps)).map(printFault)).toEqual([])
 })

@@ -1,9 +1,9 @@
-/** Every sequence of three commands, in the cluster with ranges of ports. `--all` has the other clusters. */
+/** Every sequence of three commands, in the clusters whose connections are between pods. */
 import { expect, test } from 'vitest'
 import { checkSequences, printFault } from '../simulation/sequences/check-sequences'
-import { defaultClusters } from '../simulation/sequences/small-clusters'
+import { clustersOfPods } from '../simulation/sequences/small-clusters'
 
-test.each(defaultClusters)(
+test.each(clustersOfPods)(
   '$name: the files agree with the rule of precedence',
   { timeout: 1_800_000 },
   async (cluster) => {

@@ -4,15 +4,13 @@ import { groupBy } from '#base/group-by'
 import { checkSequences, printFault } from './check-sequences'
 import { commandsOf } from './commands'
 import { lineCommandsOf } from './line-commands'
-import { defaultClusters, furtherClusters } from './small-clusters'
+import { smallClusters } from './small-clusters'
 
 const [length = '4', ...names] = process.argv.slice(2).filter((word) => word !== '--lines')
 const steps = process.argv.includes('--lines') ? lineCommandsOf : commandsOf
 const maxExamples = Number(process.env.PORTOLAN_EXAMPLES ?? 3)
 
-const clusters = [...defaultClusters, ...furtherClusters]
-
-for (const cluster of clusters.filter(({ name }) => names.length === 0 || names.includes(name))) {
+for (const cluster of smallClusters.filter(({ name }) => names.length === 0 || names.includes(name))) {
   const started = process.cpuUsage()
   const { sequences, faults } = await checkSequences(cluster, Number(length), steps)
   const { user, system } = process.cpuUsage(started)

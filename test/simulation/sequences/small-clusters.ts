@@ -236,13 +236,17 @@ function publicPeers(direction: 'ingress' | 'egress', setting: Setting): SmallCl
   }
 }
 
-export const defaultClusters: readonly SmallCluster[] = [portRanges('port ranges', { platform: 'calico' }, true)]
-
-export const furtherClusters: readonly SmallCluster[] = [
+export const clustersOfPods: readonly SmallCluster[] = [
   plainCalls({ platform: 'calico' }),
+  portRanges('port ranges', { platform: 'calico' }, true),
+  portRanges('two namespaces', { platform: 'calico', clientNamespace: 'front' }, false),
+]
+
+export const clustersOfAddresses: readonly SmallCluster[] = [
   addressBlocks('address blocks', { platform: 'calico' }),
+  addressBlocks('Cilium', { platform: 'cilium' }),
   publicPeers('egress', { platform: 'calico' }),
   publicPeers('ingress', { platform: 'calico', showsPlugin: false }),
-  portRanges('two namespaces', { platform: 'calico', clientNamespace: 'front' }, false),
-  addressBlocks('Cilium', { platform: 'cilium' }),
 ]
+
+export const smallClusters: readonly SmallCluster[] = [...clustersOfPods, ...clustersOfAddresses]

@@ -1,9 +1,9 @@
-/** Every sequence of three commands, in the clusters that the default run leaves out. */
+/** Every sequence of three commands, in the clusters whose wide set has addresses. */
 import { expect, test } from 'vitest'
 import { checkSequences, printFault } from '../simulation/sequences/check-sequences'
-import { furtherClusters } from '../simulation/sequences/small-clusters'
+import { clustersOfAddresses } from '../simulation/sequences/small-clusters'
 
-test.each(furtherClusters)(
+test.each(clustersOfAddresses)(
   '$name: the files agree with the rule of precedence',
   { timeout: 1_800_000 },
   async (cluster) => {
