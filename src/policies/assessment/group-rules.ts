@@ -135,7 +135,7 @@ export function judgeNextMember(judging: Judging, need: Need, groups: GroupEnds)
 }
 
 /** True if the group's rule loses this need, because a member is denied its port and its peer. */
-export function isDeniedToGroup(sources: Deciding, need: Need): boolean {
+function isDeniedToGroup(sources: Deciding, need: Need): boolean {
   const { groupCall, port, bundle } = need
   if (groupCall === undefined || bundle?.isStandard) return false
   return sources.decisions.denials.some(

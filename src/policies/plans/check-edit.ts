@@ -14,7 +14,6 @@ import { printAccess, printAccessSet } from '#policies/access/access-text'
 import { beyond } from '#policies/access/beyond'
 import { asMemberOf } from '#policies/access/subtract-pods'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { isDeniedToGroup } from '#policies/assessment/group-rules'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed, rulesServingIn } from '#policies/assessment/written-rules'
 import { gate } from '#policies/final/gate'
@@ -143,9 +142,14 @@ function describeIndirect({ isOpened, direction, subject, peer, ports, protocol 
   return { effect, isOpened, direction, owner: subject.owner }
 }
 
-/** True if a need has only passed through its group's rule, which a stored denial narrows. After a merge, the next write does that. */
+/**
+ * True if a need has only passed through its group's rule, although a denial or a guarantee forbids that rule.
+ * A merge or a later guarantee leaves such a rule, and the next write narrows it.
+ */
 export function losesRuleOfGroup(before: ClusterAssessment, need: Need): boolean {
   return (
-    statedCallOf(need) !== undefined && isDeniedToGroup(before, need) && allowedLinesOfNeed(before, need).length === 0
+    statedCallOf(need) !== undefined &&
+    before.whyMemberOnly(need) === 'forbidden' &&
+    allowedLinesOfNeed(before, need).length === 0
   )
 }

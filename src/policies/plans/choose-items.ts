@@ -127,18 +127,18 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
 
 type ChosenId = { readonly verb: ChoiceVerb; readonly id: string }
 
-/** A set can be denied and still open, as after a merge. To deny it again takes the choice that closes it. */
+/** A connection or a set can be denied and still open, as after a merge. To deny it again takes the choice that closes it. */
 function asEnforcement(review: Listing, chosen: ChosenId): readonly ChosenId[] {
-  const closable = review.items.filter(
-    ({ deniedSet, choices }) =>
-      deniedSet !== undefined && choices.some(({ effect }) => effect.kind === 'enforce-denial'),
-  )
+  const closable = review.items.filter(({ choices }) => choices.some(({ effect }) => effect.kind === 'enforce-denial'))
   if (chosen.verb !== 'deny' || closable.length === 0 || findDecidedItem(review, chosen.id) !== undefined)
     return [chosen]
   const denied = findDeniedGroup(review, chosen.id)?.connections ?? []
-  const named = closable.filter(
-    ({ deniedSet, connections }) => deniedSet?.id === chosen.id || connections.some((need) => denied.includes(need)),
-  )
+  const own = needOfId(review.assessment, chosen.id)
+  const isNamed = ({ deniedSet, connections }: ListedItem): boolean =>
+    deniedSet === undefined
+      ? connections.every((need) => need === own || denied.includes(need)) && connections.length > 0
+      : deniedSet.id === chosen.id || connections.some((need) => denied.includes(need))
+  const named = closable.filter(isNamed)
   return named.length === 0 ? [chosen] : named.map(({ id }) => ({ verb: 'remove', id }))
 }
 

@@ -44,6 +44,7 @@ import { asOnlyForGroup, withGroupsOfDenial, withGroupsOfEnds, withScopesOf } fr
 import { endedWideAcceptances } from './open-questions'
 import { itemOfNeed } from './redraft-lines'
 import { storedLinesOf } from './stored-lines'
+import { permitsForGroupsOfNotes } from './unruled-lines'
 
 export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: Assessor): Edited {
   const { stated, removed } = chosen
@@ -58,7 +59,10 @@ export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, ass
   const ofStated = stated.flatMap((set) => allNeedsOfGroup(grouped, set))
   const noted = noteGroups(grouped, chosen, ofStated)
   const between = assess(noted.workspace, given.judged)
-  const completed = allowPermits(between, permitsForNextMembers(between, stated))
+  const completed = allowPermits(between, [
+    ...permitsForNextMembers(between, stated),
+    ...permitsForGroupsOfNotes(between, ofStated).filter(({ facts }) => namesGroupOf(stated)(facts)),
+  ])
   const written = followAcceptances(grouped, editedSince(grouped.workspace, completed.workspace), assess)
   const after = assess(written.workspace, given.judged)
   rejectBrokenGuarantees(grouped, after)

@@ -9,6 +9,7 @@ import { isHeld } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { setOfNeed } from '#policies/decisions/denied-sets'
 import { idOfAccess } from '#policies/decisions/ids'
+import { isUnexplained } from '#policies/items/irregularity'
 import { statedCallOf } from '#policies/needs/group-calls'
 import type { Need, Widening } from '#policies/needs/need'
 import { isPrediction, namespacesOf, ownersOf } from '#policies/needs/need'
@@ -62,7 +63,10 @@ export function notesOfUnruled(
   // The line of a range has that range, and not the recorded connections in it.
   const wideningOf = (need: Need): Widening | undefined => (setOfNeed(need, widening) ? widening : undefined)
   const byLine = groupBy(connections.filter(isUnruled), (need) => idOfAccess(need, wideningOf(need)))
-  return [...byLine.values()].flatMap(([need]) =>
-    notesOfNeed(view, need, wideningOf(need)).map((line) => ({ ...line, by, reason })),
-  )
+  return [...byLine.values()].flatMap((same) => {
+    const [need] = same
+    // A group that is stated after its flows have left the record must not widen an unexplained call.
+    const scope = by === 'id' && same.some((one) => isUnexplained(view, one)) ? ('member' as const) : undefined
+    return notesOfNeed(view, need, wideningOf(need)).map((line) => ({ ...line, by, reason, scope }))
+  })
 }

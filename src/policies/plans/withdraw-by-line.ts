@@ -51,8 +51,8 @@ export function idsOfLinesIn(assessment: ClusterAssessment, { deny = [], remove 
   return stored.filter((id) => !recorded.has(id) || isOfSet(id) || isClosed(id))
 }
 
-function isOfConnection({ by, title, hasNoRule }: AccessLine): boolean {
-  return ['id', 'bulk', 'answer'].includes(by) && title !== undefined && !hasNoRule
+function isOfConnection({ by, title }: AccessLine): boolean {
+  return ['id', 'bulk', 'answer'].includes(by) && title !== undefined
 }
 
 export function withdrawByLine(
@@ -67,11 +67,10 @@ export function withdrawByLine(
   const waitIds = endedWaits(assessment, withdrawnIds)
   const changed = changeLines(assessment, heldNamespacesOf(assessment), (view, lines) => {
     const own = lines.permits.filter(({ facts }) => withdrawnIds.includes(facts.id))
-    if (own.length === 0) return undefined
+    const hasNote = lines.notes.some(({ verb, id }) => verb !== 'deny' && ids.includes(id))
+    if (own.length === 0 && !hasNote) return undefined
     const denials = denied.flatMap((id) => denialOfLines(view, id, reasons.get(id)))
-    return applyWithdrawals(view, lines, [
-      { permits: own, denials, noteIds: new Set([...waitIds, ...inside.map(({ id }) => id)]) },
-    ])
+    return applyWithdrawals(view, lines, [{ permits: own, denials, noteIds: new Set([...waitIds, ...withdrawnIds]) }])
   })
   const withdrawn = followAcceptances(assessment, changed, choices.assess)
   const decisions = denied.flatMap((id) => {

@@ -12,6 +12,8 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { selectsPod } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isHeld, viewOf, viewOfPolicy } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
+import { keyOfPlaced } from '#policies/compile/compiled-rule'
 import { setOfLine, setOfNeed } from '#policies/decisions/denied-sets'
 import { idOfInternetOffer, idOfNeed, idsOfAccess, idsOfNeed, idsOfRange } from '#policies/decisions/ids'
 import { idsOfPresentRange } from '#policies/decisions/range-lines'
@@ -26,6 +28,7 @@ import { connectionsOutside, setsOfItem } from '#policies/items/sets-of-item'
 import { isGone } from '#policies/needs/lifetime'
 import type { Need } from '#policies/needs/need'
 import { namespacesOf, ownersOf } from '#policies/needs/need'
+import { compileFiles } from '#policies/reconcile/compile-files'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import type { DecidedConnection, Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
@@ -37,6 +40,7 @@ import { changeLines } from './change-lines'
 import type { Chosen, ChosenItem } from './choose-items'
 import { linesOfDeniedNeed, linesOfDeniedSet, lineWithDenial } from './denial-lines'
 import { needOfId } from './find-item'
+import { storedLinesOf } from './stored-lines'
 import type { Withdrawn } from './withdraw-rules'
 import { applyWithdrawals, isOfOneConnection, splitByOrigin, withdrawParts } from './withdraw-rules'
 import { nameOfWorkload } from './workload-ends'
@@ -100,7 +104,8 @@ function changesOf(view: Assessed, lines: NamespaceLines, withdrawal: Withdrawal
   const denials = isDenial && isAboutConnections(withdrawal) ? denialsOfConnections(view, lines, single) : []
   if (item.kind === 'denied')
     return [...ofSets, { ...withdrawConnections(view, lines, { ...single, parts }, isDenial), denials }]
-  const ofRules = withdrawParts(view, parts)
+  const found = withdrawParts(view, parts)
+  const ofRules = item.situation.kind === 'connection-admitted' ? withoutCutLines(view, found, connections) : found
   // A group has lines for a call that only handwritten rules admit for its present members.
   const ofDenied = lines.permits.filter(({ facts }) => denials.some(({ id }) => id === facts.id))
   if (item.kind !== 'unused') return [{ ...ofRules, permits: ofDenied, denials }]
@@ -108,6 +113,17 @@ function changesOf(view: Assessed, lines: NamespaceLines, withdrawal: Withdrawal
   return [
     { ...ofRules, permits: within(lines.permits, accessOfParts(view.workspace, parts)).filter(isOfOneConnection) },
   ]
+}
+
+/** The compiler takes a stored denial out of the rules of other lines, such as those of a group. These lines stay. */
+function withoutCutLines(view: Assessed, withdrawn: Withdrawn, denied: readonly Need[]): Withdrawn {
+  const cut = compileFiles(targetOfView(view), storedLinesOf(view)).denied
+  const ids = new Set(denied.flatMap((need) => idsOfNeed(need)))
+  const rules = (withdrawn.rules ?? []).map(({ rule, except }) => {
+    const isCut = cut.has(keyOfPlaced(rule))
+    return { except, rule: isCut ? { ...rule, permits: rule.permits.filter(({ facts }) => ids.has(facts.id)) } : rule }
+  })
+  return { ...withdrawn, rules }
 }
 
 function factsOfDenial(view: Assessed, { reason }: ChosenItem): Pick<LineFacts, 'reason' | 'date'> {
