@@ -25,7 +25,7 @@ export const targetOfView = memoize((view: Assessed): ReconcileTarget => {
   const surroundings: TargetSurroundings = {
     hasDefaultDeny: (direction) => hasDefaultDeny(view, direction),
     isolatedBy: (policy) => isolatedBy(view, policy),
-    isClosedWithout: (policy, direction) => isClosedWithout(view, policy, direction),
+    isClosedWithout: (policies, direction) => isClosedWithout(view, policies, direction),
     isNameTaken: (kind, name) => isNameTaken(view, kind, name),
     countAddresses: (kind, names) => countAddresses(view.clusterNeeds, kind, names),
     mayDelete: (emptied) => mayDelete(view, emptied),
@@ -42,10 +42,11 @@ function isolatedBy(view: Assessed, policy: EditablePolicy): readonly Direction[
 
 const halvesByName = memoize(({ policies }: Assessed) => groupBy(policies, ({ source }) => printRef(source.object)))
 
-function isClosedWithout(view: Assessed, policy: EditablePolicy, direction: Direction): boolean {
-  if (isDefaultDeny(policy) || !hasDefaultDeny(view, direction)) return false
+function isClosedWithout(view: Assessed, policies: readonly EditablePolicy[], direction: Direction): boolean {
+  if (policies.some(isDefaultDeny) || !hasDefaultDeny(view, direction)) return false
+  const names = policies.map(nameOf)
   const general = policiesSelecting(view.policyIndex, direction, view.unlabeledPod.of).policies
-  return general.some(({ source, isolates }) => isolates && printRef(source.object) !== nameOf(policy))
+  return general.some(({ source, isolates }) => isolates && !names.includes(printRef(source.object)))
 }
 
 function isNameTaken({ context, namespace, leftOut }: Assessed, kind: PrintedKind, name: string): boolean {
@@ -62,7 +63,7 @@ function isNameTaken({ context, namespace, leftOut }: Assessed, kind: PrintedKin
 /** False if the policy isolates a pod that nothing else does, must replace an applied one, or has notes about a present workload. */
 function mayDelete(view: Assessed, { policy, losesAccess, hasNotes }: EmptiedPolicy): boolean {
   const isNeedless = (direction: Direction): boolean =>
-    isClosedWithout(view, policy, direction) || hasOnlyAdded(view, policy, direction)
+    isClosedWithout(view, [policy], direction) || hasOnlyAdded(view, policy, direction)
   if (!isolatedBy(view, policy).every(isNeedless)) return false
   const hasWorkload = (view.subjects.get(nameOf(policy)) ?? []).some((owner) => !isGone(view, owner))
   // `kubectl apply` deletes nothing, so only the empty policy takes the withdrawn access out of a cluster that has it.

@@ -51,7 +51,7 @@ function surroundingsOf(folder: PolicyFolder, line: NamespaceLine): TargetSurrou
   return {
     hasDefaultDeny: (direction) => deniesByDefault(line, direction),
     isolatedBy: isolatedDirectionsOf,
-    isClosedWithout: (policy, direction) => !isDefaultDeny(policy) && deniesByDefault(line, direction),
+    isClosedWithout: (policies, direction) => !policies.some(isDefaultDeny) && deniesByDefault(line, direction),
     isNameTaken: (kind, name) =>
       line.takenNames?.includes(name) === true ||
       policiesOfFolder(folder).some(

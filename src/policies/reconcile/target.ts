@@ -32,8 +32,8 @@ export type TargetSurroundings = {
   readonly hasDefaultDeny: (direction: Direction) => boolean
   /** The directions in which a policy isolates its pods. */
   readonly isolatedBy: (policy: EditablePolicy) => readonly Direction[]
-  /** True if another policy denies this direction for every pod. */
-  readonly isClosedWithout: (policy: EditablePolicy, direction: Direction) => boolean
+  /** True if a policy besides these denies this direction for every pod. */
+  readonly isClosedWithout: (policies: readonly EditablePolicy[], direction: Direction) => boolean
   /** True if a new policy with this name would replace another. */
   readonly isNameTaken: (kind: PrintedKind, name: string) => boolean
   readonly countAddresses: (kind: NamePolicyKind, names: readonly string[]) => number

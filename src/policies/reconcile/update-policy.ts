@@ -29,6 +29,7 @@ import { commentsOfRule } from './rule-comments'
 import type { ClosedPath, RulePath } from './rule-paths'
 import { accessOfPaths, pathsOfAccess } from './rule-paths'
 import type { ReconcileTarget } from './target'
+import { policiesOfFolder } from './target'
 
 export type PolicyUpdate = {
   readonly policy: EditablePolicy
@@ -77,7 +78,7 @@ function printAnew(view: ReconcileTarget, { policy, after, remaining, added }: P
   const isolated = view.surroundings.isolatedBy(policy)
   const isNeeded = (direction: Direction): boolean =>
     rules.some((rule) => rule.direction === direction) ||
-    (isolated.includes(direction) && (rules.length === 0 || !view.surroundings.isClosedWithout(policy, direction)))
+    (isolated.includes(direction) && (rules.length === 0 || !view.surroundings.isClosedWithout([policy], direction)))
   const content = contentOf(view, policy, rules, directions.filter(isNeeded))
   const spec = specOf(printOwnPolicy(content, { header: [], metadata: {} }))
   editPolicy(view, edits, refOf(policy.meta), (text) => {
@@ -163,10 +164,18 @@ function deleteIfOnlyOpen(view: ReconcileTarget, { policy, parts }: PolicyUpdate
   const place = findPolicyPlace(view.files, view.parsed, refOf(policy.meta))
   if (place === undefined || place.root.length > 0 || hasDenyRule(policy) || !parts.some((part) => part.isOpenRule))
     return
-  if (!isolatedBy(policy).every((direction) => isClosedWithout(policy, direction))) return
+  const gone = [policy, ...policiesOfFolder(view).filter((other) => isDeleted(view, other, edits))]
+  if (!isolatedBy(policy).every((direction) => isClosedWithout(gone, direction))) return
   const rest = (edits.get(place.file) ?? []).with(place.document, '')
   if (rest.some((text) => /^(?!---)\s*[^#\s]/m.test(text))) edits.set(place.file, rest)
   else if (unlist(view, place.file, edits)) edits.set(place.file, [deletedFile])
+}
+
+/** Two policies can each be needless while the other stays. */
+function isDeleted({ files, parsed }: ReconcileTarget, { meta }: EditablePolicy, edits: Edits): boolean {
+  const place = findPolicyPlace(files, parsed, refOf(meta))
+  const documents = place && edits.get(place.file)
+  return place !== undefined && documents !== undefined && (documents[place.document] ?? deletedFile) === deletedFile
 }
 
 function hasDenyRule(policy: EditablePolicy): boolean {
