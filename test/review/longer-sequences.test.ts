@@ -49,6 +49,31 @@ const sequences = [
     cluster: 'address blocks',
     steps: ['allow the wide set', 'write a rule by hand', 'remove the inner one', 'allow the other member'],
   },
+  {
+    title: "a guarantee against a group's rule refuses no allowed line",
+    cluster: 'plain calls',
+    steps: ['allow the inner one', 'state the group', 'state a guarantee', 'allow the inner one'],
+  },
+  {
+    title: 'a line without a rule is denied after its flows have expired',
+    cluster: 'plain calls',
+    steps: ['write a rule by hand', 'allow the wide set', 'let the record expire', 'deny the wide set'],
+  },
+  {
+    title: 'a group widens a line without a rule after its flows have expired',
+    cluster: 'plain calls',
+    steps: ['write a rule by hand', 'allow the wide set', 'let the record expire', 'state the group'],
+  },
+  {
+    title: 'to deny a merged denial again closes it',
+    cluster: 'plain calls',
+    steps: ['allow the inner one', 'state the group', 'merge a denial of the wide set', 'deny the wide set'],
+  },
+  {
+    title: 'enforcing a denial keeps the line of another member',
+    cluster: 'plain calls',
+    steps: ['allow the inner one', 'state the group', 'merge a denial of the wide set', 'enforce the denials'],
+  },
 ]
 
 test.each(sequences)('$title', async ({ cluster, steps }) => {

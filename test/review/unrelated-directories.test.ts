@@ -16,6 +16,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { setLines } from '#policies/source/set-lines'
+import { closedCluster } from '#policies/store/closed-cluster'
+import { printDecision } from '#policies/store/decisions-text'
 import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import { findUnrelated } from '#sources/policies/unrelated/find-unrelated'
 import { runWords } from '../support/run-words'
@@ -96,6 +98,8 @@ async function allow(situation: Situation, hasSettings: boolean) {
 }
 
 const [access, decisions] = ['far/portolan-access.txt', 'far/portolan-decisions.txt']
+const ofShop = 'shop/portolan-decisions.txt'
+const startAll = printDecision(closedCluster)
 const policy = 'far/far.api-deployment.networkpolicy.yaml'
 const atRoot = (...lines: string[]) => ({ 'portolan-decisions.txt': ['format 3', ...lines] })
 const ofEnds = ['workload shop/web Deployment app=web', 'workload pay/api Deployment app=api']
@@ -128,6 +132,29 @@ const situations: Readonly<Record<string, Situation>> = {
   },
   'a denial in another directory': {
     lines: { [access]: ['deny shop/web -> pay/api:8080', ...ofEnds] },
+    code: 0,
+    leftOut: 'others',
+  },
+  'a denial and a group inside another namespace': {
+    lines: { [access]: ['deny far/web -> far/db:5432', 'group far/app=web'] },
+    code: 0,
+    leftOut: 'far',
+  },
+  'the acceptances of another namespace': {
+    lines: {
+      [decisions]: ['format 3', 'accept 0000aaaa less than a week recorded of far', startAll],
+      [ofShop]: [startAll],
+    },
+    code: 0,
+    leftOut: 'far',
+  },
+  'an acceptance under an id that an end has too': {
+    lines: { [decisions]: ['accept 0000aaaa a rule | digest=0123456789ab'], [ofShop]: ['accept 0000aaaa a rule'] },
+    code: 0,
+    leftOut: 'others',
+  },
+  'an accepted open namespace': {
+    lines: { [decisions]: ['accept 0000aaaa the namespace edge is open'], [ofShop]: [startAll] },
     code: 0,
     leftOut: 'others',
   },

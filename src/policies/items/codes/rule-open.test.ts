@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { policy } from '../../../../test/support/review'
 import { closedReviewer } from '../../../../test/support/routine-review'
+import { statedCluster } from '../../../../test/support/stated-cluster'
 
 const openTo = (peers: string) =>
   policy('open', `podSelector: {matchLabels: {app: db}}\ningress: [{from: ${peers}, ports: [{port: 5432}]}]`)
@@ -18,4 +19,20 @@ test.each([
     status: 'ready',
     summary: { wide: [{ subject: 'pay/db', peer: name, ports: '5432' }] },
   })
+})
+
+test('removing the open rules of two policies that each close the namespace keeps one of them', async () => {
+  const shop = statedCluster({ workloads: ['shop/web', 'shop/api'], calls: [['shop/web', 'shop/api', 8080]] })
+  for (const port of [5432, 8082]) {
+    const spec = { podSelector: {}, policyTypes: ['Egress'], egress: [{ ports: [{ port }] }] }
+    const metadata = { name: `open-${port}`, namespace: 'shop' }
+    shop.write(
+      `policies/open-${port}.yaml`,
+      JSON.stringify({ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata, spec }),
+    )
+  }
+  const open = (await shop.review()).items.filter(({ code }) => code === 'rule-open')
+  expect(open).toHaveLength(2)
+  expect((await shop.review(...open.flatMap(({ id }) => ['--remove', id]), '--allow', 'usual')).code).not.toBe(2)
+  expect(await shop.evaluate('shop/deploy/api', '1.1.1.1:5432')).toBe(1)
 })

@@ -56,7 +56,9 @@ export function linesOfOlderWaits(
   const known = new Set(stored.flatMap(({ verb, id, waitId = id }) => (verb === 'wait' ? waitId : [])))
   const ids = waits.map(({ id }) => id).filter((id) => !known.has(id))
   if (ids.length === 0) return []
-  const marked = [...workspace.keys()].flatMap((namespace) => markedAccessIn(workspace, namespace, ids))
+  // The running command has adopted the comments of a namespace whose lines it has changed.
+  const unchanged = [...workspace].flatMap(([namespace, { staged }]) => (staged === undefined ? namespace : []))
+  const marked = unchanged.flatMap((namespace) => markedAccessIn(workspace, namespace, ids))
   const marksByAccess = groupBy(marked, ({ access }) => access)
   const shared = new Set(
     marked.filter(({ id, access }) => marksByAccess.get(access)?.some((other) => other.id !== id)).map(({ id }) => id),

@@ -25,12 +25,19 @@ export function findRelatedFolders(folders: readonly FolderLines[], ends: readon
     const concerning =
       isWhole || mayConcernEnd(text) ? linesOf(text).filter((line) => isWhole || mayConcernEnd(line)) : []
     for (const word of concerning.flatMap(wordsOf)) mentioned.add(word)
-    if (concerning.length > 0 || !hasOnlyAllowLines(access, decisions)) related.add(name)
+    if (concerning.length > 0 || isSharedWithOthers(access, decisions)) related.add(name)
   }
   related.add('')
   const defined = new Set<string>()
-  for (const { name, access = '' } of folders.filter((folder) => folder.name !== '')) {
-    const ids = [...access.matchAll(/\bid=["']?(\w+)/g)].map(([, id = '']) => id)
+  // Every decisions file has the same line for `--start all`, which adds nothing to that of an end.
+  const ofEnds = new Set(
+    folders.flatMap(({ name, decisions = '' }) => (ends.includes(name) ? linesOf(decisions).map(withoutNotes) : [])),
+  )
+  for (const { name, access = '', decisions = '' } of folders.filter((folder) => folder.name !== '')) {
+    const ids = [
+      ...[...access.matchAll(/\bid=["']?(\w+)/g)].map(([, id = '']) => id),
+      ...linesOf(decisions).flatMap((line) => (ofEnds.has(withoutNotes(line)) ? [] : (line.split(' ')[1] ?? []))),
+    ]
     if (mentioned.has(name) || ids.some((id) => mentioned.has(id))) related.add(name)
     // The first line for a workload counts if its own directory has none.
     for (const [workload, namespace = ''] of access.matchAll(/^\s*workload\s+([^\s/]+)\/\S+\s+\S+/gm))
@@ -42,13 +49,21 @@ export function findRelatedFolders(folders: readonly FolderLines[], ends: readon
   return related
 }
 
-/** Denials, waits, answers, baselines, groups and acceptances also count by their ids, or through the lines of other files. */
-function hasOnlyAllowLines(access: string, decisions: string): boolean {
+/** An answer settles the wait with its id in any file. Each copy with `--start all` lists the accepted open namespaces. */
+function isSharedWithOthers(access: string, decisions: string): boolean {
   return (
-    access !== '' &&
-    !/^\s*(?:deny|wait)\s|\bgroup[\s=]|\bby=["']?(?:answer|baseline)|\bwait=/m.test(access) &&
-    linesOf(decisions).every((line) => line === 'format 3')
+    access === '' ||
+    /^\s*wait\s|\bby=["']?(?:answer|baseline)|\bwait=/m.test(access) ||
+    linesOf(decisions).some(
+      (line) =>
+        !/^(?:format 3|(?:accept|ask|decline|retire) [\da-f]{8} )/.test(line) || / (?:is|are) open\b/.test(line),
+    )
   )
+}
+
+/** Returns a decision without the fields that no copy has. */
+function withoutNotes(line: string): string {
+  return line.replace(/ date=\S+| reason=.*/g, '').replace(/ \|$/, '')
 }
 
 /** The copy of such a denial lists the lines that it spares, and any file can have one. In the decisions file, a denial has an id. */

@@ -79,6 +79,7 @@ function shapeOfAccess(text: string, namespace: string): string {
   const shape = text
     .replace(workloadName, (_, first) => (first === namespace ? `${own}/x` : 'other/x'))
     .replace(lastLabel, '$1x')
+    .replace(/(?<= date=)20\d\d-(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])(?= |$)/gm, '2027-01-01')
     .replace(/^namespace (\S+)/gm, (line, value) => (value === namespace ? `namespace ${own}` : line))
   return [...new Set(shape.split('\n'))].sort().join('\n')
 }
@@ -89,5 +90,5 @@ function isAccess(shape: string): boolean {
 }
 
 function isDecisions(text: string): boolean {
-  return parseDecisions(text, '').decisions.length === 0
+  return parseDecisions(text, '').decisions.every(({ verb, isDecline }) => verb !== 'deny' || isDecline)
 }
