@@ -27,7 +27,7 @@ import { theNodes } from '#policies/store/end-titles'
 import type { ItemKind } from '#policies/store/item-id'
 import { itemId } from '#policies/store/item-id'
 import { parseConnection } from '#policies/store/parse-subject'
-import { isSet, namespacesInSubject } from '#policies/store/titled-ends'
+import { isSet, isSetOfPeers, isSetOfPods, namespacesInSubject } from '#policies/store/titled-ends'
 import { isInSet, setDenialsOf, setOfNeed } from './denied-sets'
 import { formerProxyNeeds, idOfNeed, idsOfNeed, idsOfRange, membersOf, mergedEnd } from './ids'
 import { ownersWithTitle } from './owners-by-title'
@@ -139,10 +139,16 @@ const deletedSetsOf = memoize(({ access, byId }: Decisions): readonly DecidedCon
  * or it has worked on a port that its server declares, or under a DNS name. Whoever denied the set has not seen it.
  */
 function needsOwnAnswer(denial: Denial, need: Need): boolean {
+  if (deniesEveryPort(denial)) return false
   const own = setOfNeed(need, need.bundle?.widening)
   if (own !== undefined || hasOnlyFailed(need)) return own === undefined && isDeclared(need)
   if (isDeclared(need)) return true
   return hasWorked(need) && (denial.endPort === undefined ? need.target.kind === 'name' : isDeclaredPort(need))
+}
+
+/** Whoever blocks one client from one server without a port means all of its calls. */
+function deniesEveryPort({ source, target, port, endPort }: Denial): boolean {
+  return port === 1 && endPort === 65_535 && ![source, target].some((end) => isSetOfPeers(end) || isSetOfPods(end))
 }
 
 /** A denial holds for its ends and port, also after the pod gets an owner, or the address gains or loses its name. */

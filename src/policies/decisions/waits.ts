@@ -12,6 +12,7 @@ import { addressesOf, type End, isDeclared, type Need, needTitle, type Side } fr
 import { dayMicros } from '#policies/record/traffic'
 import type { Decisions, Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
+import { setOfLine } from './denied-sets'
 import { idOfNeed, idsOfRange } from './ids'
 import { endsOfOwner } from './owner-ends'
 import { type Deciding, hasTakenOver, linesOfWait, linesWithId } from './stored-ends'
@@ -24,7 +25,10 @@ export function waitOf(deciding: Deciding, need: Need): Wait | undefined {
   const { decisions } = deciding
   if (decisions.waits.length === 0) return undefined
   const { byTitle, byPort } = indexWaits(decisions)
-  return byTitle.get(needTitle(need)) ?? byPort.get(need.port)?.find((wait) => hasSameEnds(deciding, wait, need))
+  const named = byTitle.get(needTitle(need)) ?? []
+  // A connection inside a waiting range can have been asked about alone.
+  const own = named.length > 1 ? named.find(({ id }) => id === idOfNeed(need)) : undefined
+  return own ?? named.at(-1) ?? byPort.get(need.port)?.find((wait) => hasSameEnds(deciding, wait, need))
 }
 
 function hasSameEnds(deciding: Deciding, { id, subject }: Wait, need: Need): boolean {
@@ -43,7 +47,7 @@ function hasSameEnds(deciding: Deciding, { id, subject }: Wait, need: Need): boo
 }
 
 const indexWaits = memoize(({ waits }: Decisions) => ({
-  byTitle: new Map(waits.map((wait) => [titleOfDecision(wait), wait])),
+  byTitle: groupBy(waits, (wait) => titleOfDecision(wait)),
   byPort: groupBy(waits, ({ subject }) => (typeof subject === 'string' ? undefined : subject.port)),
 }))
 
@@ -93,4 +97,9 @@ export function portRangeOf(lines: readonly AccessLine[]): PortRange | undefined
     .flatMap(({ ports }) => ports)
     .filter((port) => port.kind === 'numbers')
     .find(({ from, to }) => from < to)
+}
+
+/** True if a wait is about a whole range, which can have the connection of another wait. */
+export function isWaitOfRange(decisions: Decisions, id: string): boolean {
+  return linesOfWait(decisions, id).some((line) => setOfLine(line) !== undefined)
 }

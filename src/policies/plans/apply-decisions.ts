@@ -3,9 +3,12 @@
 import { groupBy } from '#base/group-by'
 import { FlagError } from '#diagnosis/context/query-error'
 import { directions } from '#policies/access/access'
+import { namespacesOfLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { viewOf } from '#policies/assessment/namespace-view'
+import { isHeld, viewOf } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
+import { keyOfPlaced } from '#policies/compile/compiled-rule'
 import { patternsWith } from '#policies/decisions/stated-patterns'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { deniedItem } from '#policies/items/codes/connection-denied'
@@ -15,10 +18,13 @@ import type { Item, ListedItem } from '#policies/items/item'
 import { replacesRules } from '#policies/items/join-open-rules'
 import { listItems } from '#policies/items/list-items'
 import type { Need } from '#policies/needs/need'
+import { compileFiles } from '#policies/reconcile/compile-files'
 import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
+import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import type { Workspace } from '#policies/store/workspace'
+import { allowPermits, changeLines } from './change-lines'
 import { lackingIn, rejectLostPermits } from './check-edit'
 import { type Excess, findExcess } from './check-plan'
 import { type Choices, type Chosen, type ChosenItem, chooseItems } from './choose-items'
@@ -27,11 +33,12 @@ import { chooseRules } from './choose-rules'
 import { writeStoredPatterns } from './decide-patterns'
 import { decisionLines, denialLines } from './decision-lines'
 import { type Listing, needOfId } from './find-item'
-import { renewAcceptances, withdrawnAcceptances } from './follow-acceptances'
+import { followAcceptances, renewAcceptances, withdrawnAcceptances } from './follow-acceptances'
 import { itemsToRedraft } from './redraft-lines'
 import { isRewrite, rewriteExcepts } from './rewrite-excepts'
 import { notesOfUnruled, storeAllowed } from './store-allowed'
 import { notesOfAccepted } from './unruled-lines'
+import { permitsForGroupsOfNotes } from './widen-unruled'
 import { withdrawChosen } from './withdraw-chosen'
 
 /** `taken` are the items that `all` or `usual` allowed, and `leftOut` says why they could not allow others. */
@@ -53,11 +60,44 @@ export function applyDecisions(
   const rewritten = choices.allow?.filter((id) => isRewrite(assessment, id)) ?? []
   const chosen = decideItems(before, withoutImplied(assessment, chooseItems(before, choices), choices), assess, notes)
   const isReplacing = before.items.some((item) => replacesRules(item) && choices.remove?.includes(item.id))
-  const decided = isReplacing ? withUsualRestored(before, chosen, assess) : chosen
+  const restored = isReplacing ? withUsualRestored(before, chosen, assess) : chosen
+  const decided = withDenialsCompiled(
+    assessment,
+    withGroupsOfNewNotes(assessment, restored, assess),
+    choices.deny ?? [],
+    assess,
+  )
   if (rewritten.length === 0) return decided
   // This comes last, because it moves the peers that other items point to.
   const { workspace } = rewriteExcepts(assess(decided.workspace, assessment.judged), rewritten, assess)
   return { ...decided, ...editedSince(assessment.workspace, workspace) }
+}
+
+function withGroupsOfNewNotes(given: ClusterAssessment, decided: Decided, assess: Assessor): Decided {
+  if (given.decisions.groups.length === 0) return decided
+  const assessment = assess(decided.workspace, given.judged)
+  const permits = permitsForGroupsOfNotes(assessment, ({ id }) => linesWithId(given.decisions, id).length === 0)
+  if (permits.length === 0) return decided
+  const { workspace } = followAcceptances(assessment, allowPermits(assessment, permits), assess)
+  return { ...decided, ...editedSince(given.workspace, workspace) }
+}
+
+/** A merge can add a denial without its effect on the rules of other lines. To deny it again compiles it. */
+function withDenialsCompiled(
+  given: ClusterAssessment,
+  decided: Decided,
+  ids: readonly string[],
+  assess: Assessor,
+): Decided {
+  const stored = ids.flatMap((id) => linesWithId(given.decisions, id)).filter(({ verb }) => verb === 'deny')
+  if (stored.length === 0) return decided
+  const assessment = assess(decided.workspace, given.judged)
+  const namespaces = stored.flatMap(namespacesOfLine).filter((name) => isHeld(assessment, name))
+  const edited = changeLines(assessment, namespaces, (view, lines) => {
+    const { denied } = compileFiles(targetOfView(view), lines)
+    return writtenRulesOf(view).some((rule) => denied.has(keyOfPlaced(rule))) ? { lines } : undefined
+  })
+  return { ...decided, ...editedSince(given.workspace, followAcceptances(assessment, edited, assess).workspace) }
 }
 
 /** Allows the usual connections that worked before the command, and have lost their rule. Any other becomes an item. */

@@ -76,7 +76,11 @@ export function chooseRules(
 ): readonly ChosenRules[] {
   const { assessment, namespace } = assessed
   const view = item.adds === 'current' ? viewOf(beforeAnyDecision(assessment), namespace) : assessed
-  const needs = [...item.connections, ...declinedPortsOf(view, item), ...removedFromRanges(assessed, item)]
+  const needs = [
+    ...item.connections,
+    ...declinedPortsOf(view, item),
+    ...(decided.by === 'id' ? removedFromRanges(assessed, item) : []),
+  ]
   return [...groupBy(needs, (need) => idOfAccess(need, item.widening))].flatMap(([id, ofLine]) => {
     const [first] = ofLine
     const isGrouped = statedCallOf(first) !== undefined

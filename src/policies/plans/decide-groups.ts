@@ -4,11 +4,14 @@ import { badRequest, refuseWithAdvice } from '#diagnosis/context/query-error'
 import type { AccessEnd } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
 import { accessSides, groupsOfLine } from '#policies/access/access-line'
-import { containsEnd } from '#policies/access/beyond'
+import { containsEnd, within } from '#policies/access/beyond'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { idOfMemberRule, judgeNextMember } from '#policies/assessment/group-rules'
+import type { Assessed } from '#policies/assessment/namespace-view'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { isStatedEnd } from '#policies/assessment/written-rules'
+import { targetOfView } from '#policies/assessment/target-of-view'
+import { accessOfOwnPolicies, isStatedEnd } from '#policies/assessment/written-rules'
+import { wasRemoved } from '#policies/decisions/decided-needs'
 import {
   allNeedsOfGroup,
   chosenWidening,
@@ -20,6 +23,7 @@ import {
 import type { ListedItem } from '#policies/items/item'
 import { statedGroupsOf } from '#policies/needs/group-calls'
 import { isPrediction, type Need, needTitle } from '#policies/needs/need'
+import { compileFiles } from '#policies/reconcile/compile-files'
 import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisionFiles, editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -31,7 +35,9 @@ import { printDecision, printGroupLine, printQuestion, removeQuestionLines } fro
 import { idOfGroup } from '#policies/store/item-id'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { Permit } from '#policies/store/permits'
+import { keyOfPermit, namespaceOfPermit } from '#policies/store/permits'
 import type { Workspace } from '#policies/store/workspace'
+import { isConverted } from '#policies/store/workspace'
 import { allowPermits, changeLines, heldNamespacesOf } from './change-lines'
 import type { ChosenGroups } from './choose-groups'
 import type { Choices } from './choose-items'
@@ -44,7 +50,7 @@ import { asOnlyForGroup, withGroupsOfDenial, withGroupsOfEnds, withScopesOf } fr
 import { endedWideAcceptances } from './open-questions'
 import { itemOfNeed } from './redraft-lines'
 import { storedLinesOf } from './stored-lines'
-import { permitsForGroupsOfNotes } from './unruled-lines'
+import { permitsForGroupsOfNotes } from './widen-unruled'
 
 export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: Assessor): Edited {
   const { stated, removed } = chosen
@@ -59,10 +65,9 @@ export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, ass
   const ofStated = stated.flatMap((set) => allNeedsOfGroup(grouped, set))
   const noted = noteGroups(grouped, chosen, ofStated)
   const between = assess(noted.workspace, given.judged)
-  const completed = allowPermits(between, [
-    ...permitsForNextMembers(between, stated),
-    ...permitsForGroupsOfNotes(between, ofStated).filter(({ facts }) => namesGroupOf(stated)(facts)),
-  ])
+  const ofRecord = permitsForNextMembers(between, stated)
+  const ofNotes = permitsForGroupsOfNotes(between, ({ id }) => !ofRecord.some(({ facts }) => facts.id === id))
+  const completed = allowPermits(between, [...ofRecord, ...ofNotes.filter(({ facts }) => namesGroupOf(stated)(facts))])
   const written = followAcceptances(grouped, editedSince(grouped.workspace, completed.workspace), assess)
   const after = assess(written.workspace, given.judged)
   rejectBrokenGuarantees(grouped, after)
@@ -104,7 +109,7 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
     )
   const isOfOtherGroup = (facts: LineFacts): boolean =>
     facts.scope === undefined && groupsOfLine(facts).length > 0 && !namesChosen(facts)
-  return changeLines(assessment, heldNamespacesOf(assessment), (_, lines) => {
+  return changeLines(assessment, heldNamespacesOf(assessment), (view, lines) => {
     const permits = rescope(lines.permits).flatMap((permit, at) => {
       // A call that the new group does not get stays that of the group which it replaces, or of the one at its other end.
       const stored = lines.permits[at] ?? permit
@@ -118,8 +123,19 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
     const notes = lines.notes.map((line) => (line.verb === 'deny' ? withGroupsOfDenial(assessment, line) : line))
     const isSame = <Value>(next: readonly Value[], old: readonly Value[]): boolean =>
       next.length === old.length && next.every((value, at) => value === old[at])
-    return isSame(permits, lines.permits) && isSame(notes, lines.notes) ? undefined : { lines: { permits, notes } }
+    if (isSame(permits, lines.permits) && isSame(notes, lines.notes)) return undefined
+    const widened = permits.filter((permit) => !lines.permits.includes(permit) && namesGroupOf(stated)(permit.facts))
+    return { lines: { permits, notes }, allowed: withNarrowerRules(view, widened) }
   })
+}
+
+/** Returns the permits whose rules have only a part of them, as after a deleted denial. Their group gets all that the line says. */
+function withNarrowerRules(view: Assessed, permits: readonly Permit[]): readonly Permit[] {
+  const { workspace, namespace } = view
+  if (permits.length === 0 || !isConverted(workspace, namespace)) return []
+  const { dormant } = compileFiles(targetOfView(view), storedLinesOf(view))
+  const own = accessOfOwnPolicies(workspace, namespace)
+  return permits.filter((permit) => dormant.has(keyOfPermit(permit)) && within(own, [permit]).length > 0)
 }
 
 /** The removal of the group at one end must not widen a line to the group at its other end. */
@@ -139,6 +155,7 @@ function permitsForNextMembers(assessment: ClusterAssessment, stated: readonly L
       (need) =>
         assessment.verdictOf(need).kind === 'allowed' &&
         isWantedForGroup(assessment, need) &&
+        !wasRemoved(assessment, need) &&
         cutsNextMember(assessment, need, set),
     ),
   )
@@ -148,8 +165,19 @@ function permitsForNextMembers(assessment: ClusterAssessment, stated: readonly L
     const item = view && itemOfNeed(assessment, need, chosenWidening(view, need))
     if (view === undefined || item === undefined) return []
     const permits = chooseRules(view, item, allowed, { by: 'bulk' }).flatMap((rules) => rules.permits)
-    return permits.flatMap((permit) => asOnlyForGroup(permit) ?? [])
+    return permits.flatMap((permit) => (isWidened(assessment, permit) ? [] : (asOnlyForGroup(permit) ?? [])))
   })
+}
+
+/** True if the stored line has this permit, and the group widens it. A second line would outlast the deletion of the first. */
+function isWidened(assessment: ClusterAssessment, permit: Permit): boolean {
+  const { permits } = storedLinesOf(viewOf(assessment, namespaceOfPermit(permit) ?? ''))
+  return permits.some(
+    (stored) =>
+      stored.facts.scope === undefined &&
+      groupsOfLine(stored.facts).length > 0 &&
+      keyOfPermit(stored) === keyOfPermit(permit),
+  )
 }
 
 /** Throws if a line of an earlier release has only the selector of a removed group, and the input lacks its member. */

@@ -4,9 +4,12 @@ import { accessIn } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
 import { within } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { linesWithId } from '#policies/decisions/stored-ends'
+import { isWaitOfRange } from '#policies/decisions/waits'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisionFiles } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
+import type { Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { removeWaitLines } from '#policies/store/decisions-text'
 import { parseConnection } from '#policies/store/parse-subject'
@@ -15,18 +18,24 @@ import { withChangedFacts } from '#policies/store/permits'
 import { isConverted } from '#policies/store/workspace'
 import { changeLines, heldNamespacesOf } from './change-lines'
 
-/** `connections` are written as `titleOfDecision` prints them. A line that still allows one of them then does so for good. */
-export function withoutWaits(assessment: ClusterAssessment, connections: readonly string[]): Edited {
-  const { workspace } = assessment
-  if (connections.length === 0) return { workspace, paths: new Map() }
+/** Ends these waits, and the others for their connections. A line that still allows one of them then does so for good. */
+export function withoutWaits(assessment: ClusterAssessment, answered: readonly Wait[]): Edited {
+  const { workspace, decisions } = assessment
+  if (answered.length === 0) return { workspace, paths: new Map() }
+  const connections = answered.map(titleOfDecision)
+  const answeredIds = new Set(answered.map(({ id }) => id))
+  // The answer for a range is not one for a connection inside it that was asked about alone.
+  const isAskedAlone = ({ id }: Wait): boolean =>
+    !answeredIds.has(id) &&
+    linesWithId(decisions, id).some(({ verb }) => verb === 'wait') &&
+    !isWaitOfRange(decisions, id)
+  const ended = new Set(
+    decisions.waits.filter((wait) => connections.includes(titleOfDecision(wait)) && !isAskedAlone(wait)),
+  )
   const isEnded = (text: string): boolean =>
     connections.includes(titleOfDecision({ subject: parseConnection(text) ?? text }))
-  const ids = new Set(
-    assessment.decisions.waits.flatMap((wait) => (connections.includes(titleOfDecision(wait)) ? wait.id : [])),
-  )
-  const lasting = new Set(
-    assessment.decisions.waits.flatMap((wait) => (connections.includes(titleOfDecision(wait)) ? [] : wait.id)),
-  )
+  const ids = new Set([...ended].map(({ id }) => id))
+  const lasting = new Set(decisions.waits.flatMap((wait) => (ended.has(wait) ? [] : wait.id)))
   const isOfEnded = ({ verb, id, waitId = id }: LineFacts): boolean => verb === 'wait' && ids.has(waitId)
   const end = (facts: LineFacts): Partial<LineFacts> | undefined => {
     if (!isOfEnded(facts)) return undefined

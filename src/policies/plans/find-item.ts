@@ -8,7 +8,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, editableDirections, viewOf } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { denialsOf, isDeniedByUser, isOnlyInWiderDenial } from '#policies/decisions/decided-needs'
-import { accessOfSet } from '#policies/decisions/denied-sets'
+import { accessOfSet, isInSet } from '#policies/decisions/denied-sets'
 import { idOfAccess, idOfNeed, idsOfNeed } from '#policies/decisions/ids'
 import { partsOfAllowed } from '#policies/items/allowed-parts'
 import { blocking, removal } from '#policies/items/choices'
@@ -31,7 +31,7 @@ import { storedWideningOf } from '#policies/items/stored-widening'
 import { isUncertainAddress } from '#policies/items/uncertain-addresses'
 import { wideRulesAdmitting } from '#policies/items/wide-rules'
 import { theInternet } from '#policies/needs/address-ranges'
-import { type ClusterNeeds, homeOf, isGuessed, type Need, ownersOf } from '#policies/needs/need'
+import { type ClusterNeeds, homeOf, isGuessed, isPrediction, type Need, ownersOf } from '#policies/needs/need'
 import { itemId } from '#policies/store/item-id'
 import { isSet } from '#policies/store/titled-ends'
 import { splitByOrigin } from './withdraw-rules'
@@ -314,17 +314,18 @@ function findLastingRule({ assessment, closed }: Listing, id: string): ListedIte
   return members[0] && { ...members[0], members }
 }
 
-/** Returns the item that an id had before the user denied it. A set that has grown since is not denied yet. */
+/** Returns the item that an id had before the user denied it. The denial of a part does not count, as after its set has grown. */
 export function findDeniedGroup(listing: Listing, id: string): ListedItem | undefined {
   return findInViews(listing, (view) => {
     const denied = view.needs.filter((need) => isDeniedByUser(view, need))
     const item = withId(deniedItems(view, denied), id)
-    const hasGrown = ({ denial, need }: SetOfItem): boolean => {
+    const isUndecided = ({ denial, need }: SetOfItem): boolean => {
       const stored = need === undefined ? [] : denialsOf(view, need).filter(isSet)
       const access = accessOfSet(view, denial)
       const holes = stored.flatMap((one) => accessOfSet(view, one) ?? []).flatMap(accessIn)
-      return access !== undefined && holes.length > 0 && beyond(accessIn(access), holes).length > 0
+      if (access !== undefined && holes.length > 0) return beyond(accessIn(access), holes).length > 0
+      return view.needs.some((one) => !isPrediction(one) && isInSet(view, denial, one) && !denied.includes(one))
     }
-    return item !== undefined && setsOfItem(view, item).some(hasGrown) ? undefined : item
+    return item !== undefined && setsOfItem(view, item).some(isUndecided) ? undefined : item
   })
 }

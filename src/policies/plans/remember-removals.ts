@@ -5,7 +5,7 @@ import { printDay } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isHeld } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
-import { idOfNeed, idsOfNeed } from '#policies/decisions/ids'
+import { idOfNeed, idsOfAccess } from '#policies/decisions/ids'
 import { overlapsNeed } from '#policies/decisions/stated-patterns'
 import { presentTimeOf } from '#policies/decisions/waits'
 import { isPrediction, namespacesOf, needTitle } from '#policies/needs/need'
@@ -40,7 +40,7 @@ export function rememberRemovals(
       given.verdictOf(old).kind !== 'allowed'
     )
       return []
-    const ids = [...idsOfNeed(old), ...allowedLinesOfNeed(given, old).flatMap(({ id, waitId }) => [id, waitId])]
+    const ids = [...idsOfAccess(old), ...allowedLinesOfNeed(given, old).flatMap(({ id, waitId }) => [id, waitId])]
     const cause = removed.find(({ word, pattern }) =>
       pattern === undefined ? ids.includes(word) : overlapsNeed(given, pattern, old),
     )

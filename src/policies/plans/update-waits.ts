@@ -7,7 +7,7 @@ import { isHeld } from '#policies/assessment/namespace-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
 import { idOfNeed } from '#policies/decisions/ids'
 import { linesOfWait } from '#policies/decisions/stored-ends'
-import { presentTimeOf, waitOf } from '#policies/decisions/waits'
+import { isWaitOfRange, presentTimeOf, waitOf } from '#policies/decisions/waits'
 import { type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
 import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { canWait, hasId, type Item, type ListedItem, offersOf } from '#policies/items/item'
@@ -16,7 +16,6 @@ import { isPrediction, type Need, namespacesOf } from '#policies/needs/need'
 import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisionFiles, editDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
-import { titleOfDecision } from '#policies/store/decisions'
 import { printDecision, printWait, removeDecisionLines } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
 import { changeLines } from './change-lines'
@@ -130,12 +129,16 @@ function waitLines(
   id: string,
   reason: string | undefined,
 ): readonly DecisionLine[] {
-  return item.connections
-    .filter((need) => !isPrediction(need) && waitOf(after, need) === undefined)
-    .map((need) => ({
+  return item.connections.flatMap((need) => {
+    const wait = waitOf(after, need)
+    const isInsideRange =
+      wait !== undefined && id === idOfNeed(need) && wait.id !== id && isWaitOfRange(after.decisions, wait.id)
+    if (isPrediction(need) || (wait !== undefined && !isInsideRange)) return []
+    return {
       namespace: namespacesOf(need).find((name) => isHeld(after, name)) ?? item.namespace,
-      line: printWait({ id, subject: subjectOfNeed(need), since: presentTimeOf(after), reason }),
-    }))
+      line: printWait({ id, subject: subjectOfNeed(need), since: wait?.since ?? presentTimeOf(after), reason }),
+    }
+  })
 }
 
 /** Returns a line with the reason of each waiting item that is allowed for good. Its rules exist already, so they cannot take one. */
@@ -177,7 +180,7 @@ function endWaits(before: Listing, after: ClusterAssessment, choices: Choices): 
   const answered = [
     ...decisions.waits.filter(({ id }) => ids.includes(id) || hasLostRules(id)),
     ...needs.flatMap((need) => waitOf(after, need) ?? []),
-  ].map(titleOfDecision)
+  ]
   // The risk that its server moves was accepted with its rule.
   const acceptances = needs.flatMap((need) =>
     after.verdictOf(need).kind === 'denied' ? idOfNeed(need, 'fragile') : [],

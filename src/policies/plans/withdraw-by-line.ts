@@ -14,6 +14,7 @@ import { setOfLine } from '#policies/decisions/denied-sets'
 import { idsOfAccess } from '#policies/decisions/ids'
 import { linesOfWait, linesWithId } from '#policies/decisions/stored-ends'
 import { presentTimeOf, waitOf } from '#policies/decisions/waits'
+import { waitingItems } from '#policies/items/codes/connection-waiting'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -36,7 +37,8 @@ export function idsOfLinesIn(assessment: ClusterAssessment, { deny = [], remove 
   const stored = [...deny, ...remove].filter((id) => {
     const lines = linesWithId(decisions, id).filter(({ verb }) => verb !== 'deny')
     // The item of a wait takes its own id. It is gone if a merge has kept a denial beside it.
-    const hasItem = decisions.waits.some((wait) => wait.id === id) && decisions.byId.get(id)?.verb !== 'deny'
+    const hasItem =
+      decisions.waits.some((wait) => wait.id === id) && waitingItems(assessment).some((item) => item.id === id)
     const endsWait = deny.includes(id) && !hasItem
     return lines.length > 0 && lines.every((line) => (line.verb === 'allow' || endsWait) && isOfConnection(line))
   })
@@ -87,7 +89,7 @@ export function withdrawByLine(
   const answered = [
     ...assessment.decisions.waits.filter(({ id }) => waitIds.has(id)),
     ...recordedWaitsIn(assessment, inside),
-  ].map(titleOfDecision)
+  ]
   const ended =
     answered.length === 0 ? withdrawn : withoutWaits(choices.assess(withdrawn.workspace, assessment.judged), answered)
   const stored = editDecisions(ended.workspace, decisions)

@@ -5,7 +5,7 @@ import { printDay } from '#flows/instant'
 import type { Access } from '#policies/access/access'
 import { accessIn, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
-import { accessSides, namespacesOfLine } from '#policies/access/access-line'
+import { accessSides, allowedBy, namespacesOfLine } from '#policies/access/access-line'
 import { accessOf } from '#policies/access/access-of'
 import { containsPorts, within } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
@@ -33,7 +33,7 @@ import type { Edited } from '#policies/reconcile/edit-workspace'
 import type { DecidedConnection, Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
-import { joinLines } from '#policies/store/permits'
+import { joinLines, linesOfPermits } from '#policies/store/permits'
 import { namespacesInSubject } from '#policies/store/titled-ends'
 import { policiesInFiles } from '#policies/store/workspace'
 import { changeLines } from './change-lines'
@@ -154,7 +154,11 @@ function withdrawSet(view: Assessed, lines: NamespaceLines, { item, isDenial }: 
   const written = accessOf(policiesInFiles(view.workspace, view.namespace)).filter((rule) =>
     holes.some(({ ports }) => containsPorts(ports, rule.ports)),
   )
-  const { others } = splitByOrigin(view, written)
+  // The rule of a stated line can differ from it, as after a deleted denial. It stays, and conflicts with this one.
+  const stated = lines.permits.filter(({ facts }) => facts.by === 'pattern')
+  const others = splitByOrigin(view, written).others.filter(
+    (rule) => rule.isHandwritten || within([rule], allowedBy(linesOfPermits(stated))).length === 0,
+  )
   const spared = sparedInside(view, denial, denials)
   const parts = denials.flatMap((line) => partsInSet(view, others, line, spared))
   return {

@@ -107,7 +107,8 @@ function splitByComment(
     rulesOfPolicy(policy).some((rule) => rules.includes(rule)),
   )
   const marksOf = groupBy(findMarkedAccess({ ...target, policies }), ({ access }) => access)
-  const idsOf = (own: readonly Permit[]): ReadonlySet<string> => new Set(own.map(({ facts }) => facts.id))
+  const idsOf = (own: readonly Permit[]): ReadonlySet<string> =>
+    new Set(own.map(({ facts, direction }) => `${facts.id} ${direction}`))
   const [allowed, changed] = [idsOf(lines.permits), idsOf(absent.flatMap(({ permits }) => permits))]
   const queries = lines.permits.filter(({ facts }) => facts.by === 'platform')
   const accepted = allowedBy(lines.notes.filter(({ by }) => by === 'accepted'))
@@ -121,7 +122,7 @@ function splitByComment(
     // A workload's policy repeats the rule for cluster DNS only while it has egress rules of its own.
     if (marks.length === 0) return rule.home.kind !== 'namespace' && within([rule], queries).length > 0
     // A person who copies a rule copies its comment too. The line of that comment then still has its own rule.
-    const isCopy = marks.some(({ id }) => allowed.has(id) && !changed.has(id))
+    const isCopy = marks.map(({ id }) => `${id} ${rule.direction}`).some((key) => allowed.has(key) && !changed.has(key))
     return !isCopy || isFormerRuleOf(rule, marks, lines)
   }
   const stale = rules.filter(isStale)

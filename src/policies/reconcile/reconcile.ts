@@ -162,5 +162,8 @@ function findMissing(
   const edited = beyondRules(remaining, platform)(absent.filter((rule) => !isNew(rule)))
   const deleted = new Set(beyondRules(written, platform)(edited))
   const isAllowed = ({ permits }: CompiledRule): boolean => permits.some((permit) => allowed.has(keyOfPermit(permit)))
-  return [...absent.filter(isNew), ...edited.filter((rule) => !deleted.has(rule) || isAllowed(rule))]
+  const added = [...absent.filter(isNew), ...edited.filter((rule) => !deleted.has(rule) || isAllowed(rule))]
+  // The wider rule that covers a new one can differ from its line, as after a person has deleted a denial.
+  const covered = deleted.size === 0 ? [] : [...after.covered.values()].filter(isAllowed)
+  return [...added, ...beyondRules([...remaining, ...added], platform)(covered)]
 }

@@ -14,14 +14,16 @@ import { policiesOfFolder } from './target'
 
 export const syncWaveAnnotation = 'argocd.argoproj.io/sync-wave'
 
+export const firstWave = '0'
+
 /**
  * Returns the first wave if the workloads depend on a rule for every pod, and otherwise the second.
  * Argo CD starts a later wave only once the first is healthy, which a workload that is isolated without that rule never becomes.
  */
-export function waveOf({ rules }: Compilation): string {
+export function waveOf({ rules }: Pick<Compilation, 'rules'>): string {
   const isDependedOn = ({ home, lookup, permits }: CompiledRule): boolean =>
     home.kind === 'namespace' && lookup === undefined && permits.some(({ facts }) => facts.by !== 'platform')
-  return [...rules.values()].some(isDependedOn) ? '0' : '1'
+  return [...rules.values()].some(isDependedOn) ? firstWave : '1'
 }
 
 /** A wave that the user has chosen stays. */

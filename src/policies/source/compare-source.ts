@@ -2,8 +2,9 @@
 
 import { undefinedOnError } from '#base/failure'
 import type { Access } from '#policies/access/access'
+import { subjectSideOf } from '#policies/access/access'
 import { accessSides } from '#policies/access/access-line'
-import { beyond, within } from '#policies/access/beyond'
+import { beyond, isSameEnd, within } from '#policies/access/beyond'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import type { LineComparison } from '#policies/reconcile/compare-lines'
 import { compareLines } from '#policies/reconcile/compare-lines'
@@ -78,10 +79,16 @@ export function describeDifferences(
       .map(({ rule, marks: [mark] }) => {
         const title =
           mark?.by === 'pattern' && mark.title ? mark.title.replace(' -> ', ' → ') : outsideTitleOf(rule, mark?.title)
+        const side = subjectSideOf(rule)
+        // The comment of a group's rule names the member that it was allowed for.
+        const isOfGroup = rule.home.kind !== 'workload' && mark?.by !== 'pattern' && mark?.by !== 'baseline'
+        const ends = title.split(' → ')
+        const own =
+          isOfGroup && side === 'client' ? [wordsOfAccess(table, rule)[0], ...ends.slice(1)].join(' → ') : title
         const isNarrowed = [...compiled.rules.values()].some(
-          (one) => within([one], [rule]).length > 0 && one.server.kind === 'range',
+          (one) => one.server.kind === 'range' && isSameEnd(one[side], rule[side]) && within([one], [rule]).length > 0,
         )
-        return isNarrowed ? `some addresses of the rule for ${title}` : title
+        return isNarrowed ? `a part of the rule for ${own}` : own
       })
     return { opened, closed }
   })

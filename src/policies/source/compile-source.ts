@@ -5,6 +5,7 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
 import { directions } from '#policies/access/access'
+import type { LineComparison } from '#policies/reconcile/compare-lines'
 import { hasRuleDifferences } from '#policies/reconcile/compare-lines'
 import { compiledRuleOf } from '#policies/reconcile/compile-files'
 import type { Edits } from '#policies/reconcile/edit-policy'
@@ -18,6 +19,7 @@ import { placeRules } from '#policies/reconcile/place-rules'
 import { applyDifference } from '#policies/reconcile/reconcile'
 import { isCompiledComment } from '#policies/reconcile/rule-comments'
 import { isPatternStated, knownDecisions } from '#policies/reconcile/settle-lines'
+import { firstWave, replaceWave, waveOf } from '#policies/reconcile/sync-wave'
 import type { ReconcileTarget } from '#policies/reconcile/target'
 import { policiesOfFolder } from '#policies/reconcile/target'
 import { compiledNamespacesOf } from '#policies/reconcile/target-of-files'
@@ -186,8 +188,16 @@ export function writeOf({ line, lines, comparison }: ComparedNamespace): Namespa
       { before: compiled, after: compiled, stale, added: missing, reprinted, closes: unclosed, parts: [] },
       edits,
     )
+    replaceWave(target, { from: formerWaveOf(comparison), to: waveOf(compiled) }, edits)
   }
   return { namespace: line.name, lines, edit, withdrawn: [...stale] }
+}
+
+/** Returns the sync wave that fits the rules as the files have them. */
+function formerWaveOf({ compiled, missing, stale }: LineComparison): string {
+  const hadRuleForAll = stale.some(({ rule, marks }) => rule.home.kind === 'namespace' && marks.length > 0)
+  const present = [...compiled.rules].filter(([, rule]) => !missing.includes(rule))
+  return hadRuleForAll ? firstWave : waveOf({ rules: new Map(present) })
 }
 
 /** Stores an `ask` line for each deleted connection, so that no choice in bulk restores it. */

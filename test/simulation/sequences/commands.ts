@@ -150,7 +150,9 @@ function decideInner({ cluster: { inner }, reviews }: Start, state: State, verb:
   const args = [`--${verb}`, id]
   const isListed = review.items.some(({ choices }) => choices.some((choice) => choice.args.join() === args.join()))
   const own = decided.lines.find(({ name }) => name === inner.title)
-  const isAllowed = own !== undefined && own.verb !== 'deny'
+  // The denial of a set ends the waits inside it, and their ids with them.
+  const isEndedWait = own?.verb === 'wait' && denialsOf(decided, inner.set[0]).some(({ edit }) => edit !== 'merged')
+  const isAllowed = own !== undefined && own.verb !== 'deny' && !isEndedWait
   const isUnknown = record === 'expired' && !(isAllowed && (verb === 'deny' || verb === 'remove'))
   const hasReason = {
     allow: own?.verb === 'deny' || overlaps(inner.set, decided.guaranteed),
@@ -181,7 +183,9 @@ export function withLine(decided: Decided, verb: Verb, { title, set }: TitledSet
   // A denial that a person has deleted ends once all of its set is allowed.
   const isEnded = (line: Line): boolean => line.edit === 'deleted' && verb === 'allow' && isInside(line.set, set)
   const others = decided.lines.filter((line) => !isOwn(line) && !isEnded(line))
-  const added: Line[] = verb === 'remove' ? [] : [{ verb: verb === 'ask' ? 'wait' : verb, name: title, set, by }]
+  // An answer changes the verb of a line, and not its scope.
+  const scope = verb === 'deny' ? undefined : decided.lines.find(isOwn)?.scope
+  const added: Line[] = verb === 'remove' ? [] : [{ verb: verb === 'ask' ? 'wait' : verb, name: title, set, by, scope }]
   const isWithdrawal = (verb === 'deny' || verb === 'remove') && by !== 'pattern'
   return {
     ...decided,

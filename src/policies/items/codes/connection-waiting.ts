@@ -4,11 +4,12 @@ import { groupBy } from '#base/group-by'
 import { printPortRange } from '#base/port-range'
 import { printDay } from '#flows/instant'
 import type { AccessLine } from '#policies/access/access-line'
-import { hasSingleConnection } from '#policies/access/access-line'
+import { deniesSet, hasSingleConnection } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
 import { isAllowedById, isDeniedByUser } from '#policies/decisions/decided-needs'
+import { setOfLine } from '#policies/decisions/denied-sets'
 import { idOfNeed } from '#policies/decisions/ids'
 import { idsOfPresentRange } from '#policies/decisions/range-lines'
 import { linesOfWait, linesWithId, namespacesOfWait } from '#policies/decisions/stored-ends'
@@ -25,7 +26,7 @@ import { theInternet } from '#policies/needs/address-ranges'
 import { isGone } from '#policies/needs/lifetime'
 import { isRecorded, type Need, needTitle, ownersOf, type Widening } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
-import type { Wait } from '#policies/store/decisions'
+import type { Decisions, Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { acceptance, blocking, choice, type Risk } from '../choices'
 import type { Fact } from '../facts'
@@ -62,7 +63,7 @@ export function waitingItems(assessment: ClusterAssessment): readonly ListedItem
   return [...groupBy(decisions.waits, ({ id }) => id)].flatMap(([id, lines]) => {
     const stored = linesOfWait(decisions, id)
     const namespace = lines.flatMap((line) => namespacesOfWait(decisions, line)).find((name) => judged.has(name))
-    if (namespace === undefined) return []
+    if (namespace === undefined || isInDeniedSets(decisions, stored)) return []
     const view = viewOf(assessment, namespace)
     const hasEnded = (): boolean =>
       decisions.byId.get(id)?.verb === 'deny' || (stored.length > 0 && !hasServingRule(assessment.workspace, stored))
@@ -75,9 +76,12 @@ export function waitingItems(assessment: ClusterAssessment): readonly ListedItem
       ...known,
       ...silent.flatMap(({ subject }) => (typeof subject === 'string' ? [] : needsOfDenial(view, { ...subject, id }))),
     ]
-    // A connection inside the waiting range can have been allowed for good.
+    // A connection inside the waiting range can have been allowed for good, or asked about alone.
     const hasOwnLine = (need: Need): boolean =>
-      isAllowedById(assessment, need) && stored.length > 0 && stored.every((line) => line.id !== idOfNeed(need))
+      (isAllowedById(assessment, need) || waitOf(assessment, need)?.id === idOfNeed(need)) &&
+      id !== idOfNeed(need) &&
+      stored.length > 0 &&
+      stored.every((line) => line.id !== idOfNeed(need))
     const working = needs.filter(
       (need) => verdictOf(need).kind !== 'denied' && !isDeniedByUser(assessment, need) && !hasOwnLine(need),
     )
@@ -85,8 +89,21 @@ export function waitingItems(assessment: ClusterAssessment): readonly ListedItem
     const isTelling = (need: Need): boolean =>
       stored.length === 0 || isRecorded(need) || need.target.kind !== 'name' || isDeniedByUser(assessment, need)
     const isOver = working.length === 0 && (needs.some((need) => isTelling(need) && !hasOwnLine(need)) || hasEnded())
-    return isOver ? [] : waitingItem(view, lines, withWholeRanges(view, working, stored))
+    return isOver
+      ? []
+      : waitingItem(
+          view,
+          lines,
+          withWholeRanges(view, working, stored).filter((need) => !hasOwnLine(need)),
+        )
   })
+}
+
+/** A merge can keep a wait beside the denial of its whole set. A connection that still works then has another line. */
+function isInDeniedSets({ access }: Decisions, stored: readonly AccessLine[]): boolean {
+  if (!stored.some((line) => setOfLine(line) !== undefined)) return false
+  const denied = new Set(access.lines.flatMap((line) => (deniesSet(line) ? line.title : [])))
+  return stored.every(({ title }) => denied.has(title))
 }
 
 /** True for a wait that is not over. The summary lists it, and the items do not. */
