@@ -109,3 +109,29 @@ test('the first write into format 2 says that CI needs this release', async () =
   expect((await shop.review('--allow', 'shop/mail -> shop/db:5432')).err).toMatch(/format 3.*CI to 0\.13\.0/)
   expect((await shop.compile('--check')).code).toBe(0)
 })
+
+test('a block without a port leaves no question about the recorded calls', async () => {
+  const shop = await closedSource()
+  await shop.block('shop/api', 'shop/db')
+  expect((await shop.review()).codes).not.toContain('connection-denied')
+})
+
+test('explain offers policy allow in a namespace that Portolan has closed', async () => {
+  const shop = await closedSource()
+  const { out } = await shop.run(
+    'explain',
+    'shop/deploy/web',
+    'shop/db:5432',
+    '--from',
+    './cluster.yaml',
+    '--from',
+    './policies',
+  )
+  expect(out).toContain('portolan policy allow shop/web shop/db:5432 DIR')
+})
+
+test('policy diff warns if neither side has a workload', async () => {
+  const shop = await closedSource()
+  await shop.allow('shop/mail', 'shop/db:5432')
+  expect((await shop.run('policy', 'diff', './base', './policies')).err).toContain('no connection was compared')
+})

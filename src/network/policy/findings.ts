@@ -21,7 +21,8 @@ export const lintFindings = {
   },
   'policy.no-workloads': {
     severity: 'warning',
-    meaning: 'One of two compared inputs has no workloads, so every connection differs.',
+    meaning:
+      'One of two compared inputs has no workloads, so every connection differs. If neither has any, nothing is compared.',
     fix: 'Add the same workloads to both inputs.',
   },
   'policy.no-pods': {

@@ -10,7 +10,17 @@ export type DiffSide = { readonly file: string; readonly matrix: ConnectivityMat
 export function reportEmptyDiffSide(before: DiffSide, after: DiffSide): readonly Finding[] {
   const empty = [before, after].filter(({ matrix }) => matrix.workloads.length === 0)
   const [side] = empty
-  if (side === undefined || empty.length === 2) return []
+  if (side === undefined) return []
+  if (empty.length === 2)
+    return [
+      {
+        code: 'policy.no-workloads',
+        severity: lintFindings['policy.no-workloads'].severity,
+        origin: { file: side.file },
+        message: 'neither input has pods or workloads, so no connection was compared',
+        hint: 'add the workloads to both inputs',
+      },
+    ]
   const other = side === after ? before : after
   return [
     {

@@ -12,6 +12,7 @@ import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { createFlowCollector } from '#policies/record/gather-flows'
 import type { PodOwner } from '#policies/record/pod-owners'
+import type { PodInventory } from '#policies/record/select-pods'
 import { buildLastingInventory, selectionOf } from '#policies/record/select-pods'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
 import { fitRanges } from '#policies/rules/fit-ranges'
@@ -24,8 +25,13 @@ import { allowDns, allowTunnelAddresses, rulesForDns } from '#policies/rules/sta
 import { emptyRuleDrafts, targetOf, type WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
 import { isAnyClient, ownerOfEndpoint, rulesOfConnection } from './rules-of-connection'
 
-/** One workload's policy for one direction. `allows` names its rules. */
-export type AllowingPolicy = { readonly owner: PodOwner; readonly allows: readonly string[]; readonly yaml: string }
+/** One workload's policy for one direction. `allows` names its rules, and `calls` has those between workloads, as `policy allow` takes them. */
+export type AllowingPolicy = {
+  readonly owner: PodOwner
+  readonly allows: readonly string[]
+  readonly calls: readonly string[]
+  readonly yaml: string
+}
 
 /**
  * Returns new policies that allow the denied directions of these connections.
@@ -72,6 +78,7 @@ export function allowingPolicies(
     }
   }
   const asking = asker && draftOf(asker, 'egress', 'dns')
+  const calls = [...new Set(connections.flatMap((connection) => callOf(inventory, connection) ?? []))]
   return [...drafts.values()].flatMap((draft): readonly AllowingPolicy[] => {
     const { owner, subject, direction, name, rules } = draft
     const own = [...rules[direction].values()]
@@ -94,8 +101,15 @@ export function allowingPolicies(
     const plain = { [direction]: whole[direction]?.map(({ rule }) => ({ comments: [], rule })) }
     const metadata = { name, namespace: owner.namespace }
     const yaml = printPolicy({ header: [], apiVersion, kind, metadata, spec, ...plain })
-    return [{ owner, allows: [...(needsDns ? ['DNS'] : []), ...(own.length > 0 ? [direction] : [])], yaml }]
+    return [{ owner, allows: [...(needsDns ? ['DNS'] : []), ...(own.length > 0 ? [direction] : [])], calls, yaml }]
   })
+}
+
+function callOf(inventory: PodInventory, { source, target, port, protocol }: EndpointConnection): string | undefined {
+  const [client, server] = [source, target].map((end) => ownerOfEndpoint(inventory, end))
+  if (client === undefined || server === undefined || port === undefined) return undefined
+  const suffix = protocol === 'TCP' ? '' : `/${protocol}`
+  return `${client.namespace}/${client.name} ${server.namespace}/${server.name}:${port}${suffix}`
 }
 
 /** Splits a connection through a waypoint into its two parts, which each need their own rules. */

@@ -20,6 +20,7 @@ import { parseManifestText } from '#objects/manifests/parse-text'
 import { refOf } from '#objects/model/meta'
 import { blockFinderOf, type IntendedBlock } from '#policies/assessment/find-block'
 import { type AllowingPolicy, allowingPolicies } from '#policies/plans/allowing-policies'
+import { defaultDenyLabel } from '#policies/reconcile/own-policies'
 import { type EvaluateRequest, queryEvaluate } from '../policy/evaluate'
 import { mayBeIntended, unknownIntent, wordBlock } from '../policy/intended-block'
 
@@ -149,6 +150,16 @@ function fixOf(
   return {
     hint: `${caution}${correction}allow ${lacking.join(', and ')} with ${policies.length === 1 ? 'this policy' : 'these policies'}${rest}, then review the namespace:`,
     policy: yaml,
-    command: `portolan policy review DIR -n ${policies[0].owner.namespace} --broker URL`,
+    command: commandFor(context, policies[0]),
   }
+}
+
+/** In a namespace that Portolan has closed, the access file is the source of the policies, so the rule belongs there. */
+function commandFor({ cluster }: Context, { owner: { namespace }, calls: [call, other] }: AllowingPolicy): string {
+  const isCompiled = [...cluster.networkPolicies.values(), ...cluster.ciliumPolicies.values()].some(
+    ({ meta }) => meta.namespace === namespace && defaultDenyLabel in meta.labels,
+  )
+  return isCompiled && call !== undefined && other === undefined
+    ? `portolan policy allow ${call} DIR`
+    : `portolan policy review DIR -n ${namespace} --broker URL`
 }
