@@ -31,5 +31,9 @@ Put a command after that path to run only it. For example:
   ${enter} portolan record
   ${enter} portolan record --yes --allow tested -- ${shopFile('bin/shop-tests')}
 
+The shop has an intruder, which reads Redis. With --allow tested, it would get a rule too, so first run:
+
+  ${enter} kubectl scale deploy/intruder -n sandbox --replicas=0
+
 Each client prints ok or failed for each request, into a file in ${runner.logDirectory}
 `)

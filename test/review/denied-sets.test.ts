@@ -9,6 +9,13 @@ import { expandLines, linesWithVerb, withoutId } from '../support/stored-lines'
 const group = ['--group', 'shop/role=search']
 const denials = (text) => text.split('\n').filter((line) => line.startsWith('deny'))
 
+test('the removal of a range by the id of its item keeps its reason', async () => {
+  const shop = decisionsCase('ports')
+  await shop.review('--allow', 'usual', '--allow', ids.rangeOfHot)
+  await shop.review('--remove', ids.rangeOfHot, '--reason', 'not needed')
+  expect(shop.read('policies/portolan-decisions.txt')).toMatch(/^ask .*shop\/hot.*reason="not needed"/m)
+})
+
 describe('a denied range of ports', () => {
   test('stays closed for its member when a group is stated later', async () => {
     const shop = decisionsCase('ports')

@@ -275,3 +275,43 @@ test('a label that changes in one file is a conflict, until the file of the othe
   expect((await shop.compile()).code).toBe(0)
   expect((await shop.compile('--from', './cluster.yaml')).out).toMatch(/Warning.*app=gateway/s)
 })
+
+describe('beside a group and a handwritten rule at the other end', () => {
+  async function grouped() {
+    const shop = await closedSource()
+    const peers = [{ podSelector: { matchLabels: { app: 'gateway' } } }]
+    const spec = {
+      podSelector: { matchLabels: { app: 'ledger' } },
+      policyTypes: ['Ingress'],
+      ingress: [{ from: peers, ports: [{ port: 9000 }] }],
+    }
+    const metadata = { name: 'ledger', namespace: 'pay' }
+    shop.write(
+      'policies/pay/ledger.yaml',
+      JSON.stringify({ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata, spec }),
+    )
+    shop.deleteLine(ofPay, 'allow pay/gateway -> pay/ledger')
+    await shop.compile()
+    const { items } = await shop.review()
+    await shop.review('--allow', items.find(({ code }) => code === 'connection-denied').id)
+    const before = shop.files()
+    await shop.review('--group', 'pay/*')
+    return { shop, before }
+  }
+
+  test('deleting the line of a call closes it', async () => {
+    const { shop } = await grouped()
+    expect(shop.read(ofPay).match(/^allow pay\/gateway -> pay\/ledger/gm)).toHaveLength(1)
+    shop.deleteLine(ofPay, 'allow pay/gateway -> pay/ledger')
+    expect([(await shop.compile()).code, await shop.works('pay/gateway', 'pay/ledger:9000')]).toEqual([0, false])
+  })
+
+  test('deleting the line of the group restores the sync wave', async () => {
+    const { shop, before } = await grouped()
+    const wavesOf = (files) => Object.values(files).flatMap((text: string) => text.match(/sync-wave: .*/g) ?? [])
+    expect(wavesOf(shop.files())).not.toEqual(wavesOf(before))
+    shop.deleteLine(ofPay, 'group ')
+    await shop.compile()
+    expect(wavesOf(shop.files())).toEqual(wavesOf(before))
+  })
+})

@@ -28,7 +28,7 @@ export async function readKnownObjects(
     const objects = await orNothing(readNamed())
     if (objects?.live !== undefined)
       io.err(
-        `note: the files lack a workload, so the objects of the context ${escapeControlCharacters(objects.live.context)} were read\n`,
+        `note: no file has the labels of a named workload, so they were read from the context ${escapeControlCharacters(objects.live.context)}\n`,
       )
     return objects
   }

@@ -1,17 +1,16 @@
 /** Resolves the DIR of a command that works on the files of one cluster, and reads neither its objects nor a record. */
 
 import { badArgument } from '#base/failure'
-import { accessFile } from '#policies/access/access-line'
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { joinStores, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import { rootOf } from '#policies/store/workspace'
-import { join } from '#system/paths'
-import { isDirectory, isFile } from '../optional-files'
+import { isDirectory } from '../optional-files'
 import { rivalClustersIn } from './compare-clusters'
 import { deployedPiecesOf } from './deployed-pieces'
 import { type OpenOptions, openPolicies, type PolicyStore } from './open-policies'
 import { unplaced } from './trace-policies'
+import { unrenderedDirectoriesOf } from './unrendered-lines'
 
 export type EntryDirectory = {
   readonly store: PolicyStore
@@ -45,16 +44,9 @@ export async function openEntryDirectory(
 
 /** An overlay that fails to render names no namespace, so its lines would be left out without a word. */
 function rejectUnrenderedLines({ repository }: PolicyStore): void {
-  for (const { failures, slots, by } of deployedPiecesOf(repository)) {
-    const failure = failures.find(({ isRemote }) => !isRemote)
-    const directories = [
-      ...slots.map(({ directory }) => directory),
-      ...(by?.path === undefined ? [] : [join(repository.root, by.path)]),
-    ]
-    const directory = failure && directories.find((one) => isFile(join(one, accessFile)))
-    if (failure !== undefined && directory !== undefined)
-      throw badArgument(`nothing was done, because ${directory} cannot be rendered: ${failure.reason}`)
-  }
+  const [failed] = unrenderedDirectoriesOf(repository)
+  if (failed !== undefined)
+    throw badArgument(`nothing was done, because ${failed.directory} cannot be rendered: ${failed.reason}`)
 }
 
 function namespacesIn({ repository, filesOf }: PolicyStore, only: string | undefined): readonly string[] {

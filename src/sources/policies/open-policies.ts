@@ -246,7 +246,8 @@ async function readDirectory(given: string, all: OpenOptions, only: string | und
     },
     (error: unknown) => (error instanceof Failure ? error : Promise.reject(error)),
   )
-  if (!(plain instanceof Failure) && tree === undefined) rejectConflictedPolicies(given, plain.files)
+  if (!(plain instanceof Failure) && tree === undefined)
+    rejectConflictedPolicies(given, plain.files, { repository, mayRead })
   const decisions = await openDecisions(repository, boundary, isParsed)
   return { given, repository, boundary, options, plain, decisions, unrelated, rejectChanges }
 }
