@@ -74,6 +74,51 @@ const sequences = [
     cluster: 'plain calls',
     steps: ['allow the inner one', 'state the group', 'merge a denial of the wide set', 'enforce the denials'],
   },
+  {
+    title: 'the answer for a range is none for the wait inside it',
+    cluster: 'the internet',
+    steps: ['ask the inner one', 'ask the wide set', 'allow the wide set', 'deny the wide set'],
+  },
+  {
+    title: 'a group does not get a removed address back through a pattern',
+    cluster: 'the internet',
+    steps: ['allow the wide set', 'remove the inner one', 'allow or remove a pattern around', 'state the group'],
+  },
+  {
+    title: 'the denial of one address does not count as that of the internet',
+    cluster: 'the internet',
+    steps: ['deny the inner one', 'allow the other member', 'state the group', 'deny the wide set'],
+  },
+  {
+    title: 'a pattern gets its rule inside a rule that still lacks a deleted denial',
+    cluster: 'the internet',
+    steps: ['allow the wide set', 'deny the inner one', 'delete the deny lines', 'allow or remove a pattern inside'],
+  },
+  {
+    title: 'a group gets all of a line whose rule still lacks a deleted denial',
+    cluster: 'two namespaces',
+    steps: ['allow the wide set', 'deny the inner one', 'delete the deny lines', 'state the group'],
+  },
+  {
+    title: 'a group does not get the grown addresses that only a pattern admits',
+    cluster: 'Cilium',
+    steps: ['allow the wide set', 'allow or remove a pattern around', 'let the wide set grow', 'state the group'],
+  },
+  {
+    title: 'a merged denial is enforced in a rule that an earlier one has narrowed',
+    cluster: 'Cilium',
+    steps: [
+      'deny the inner one',
+      'allow or remove a pattern around',
+      'merge a denial of the wide set',
+      'enforce the denials',
+    ],
+  },
+  {
+    title: 'a grown block that is allowed does not wait with its former part',
+    cluster: 'Cilium',
+    steps: ['ask the wide set', 'let the wide set grow', 'allow the wide set', 'remove the wide set'],
+  },
 ]
 
 test.each(sequences)('$title', async ({ cluster, steps }) => {

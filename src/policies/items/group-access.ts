@@ -3,6 +3,7 @@
 import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { isPing } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
 import { hasSingleConnection } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { beforeAnyDecision } from '#policies/assessment/assess-cluster'
@@ -16,7 +17,9 @@ import {
 } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { denialsAround, isDeniedByUser } from '#policies/decisions/decided-needs'
+import { isInSet, setOfLine } from '#policies/decisions/denied-sets'
 import { idOfNeed } from '#policies/decisions/ids'
+import { idsOfPresentRange } from '#policies/decisions/range-lines'
 import { theInternet } from '#policies/needs/address-ranges'
 import { portsOfCall } from '#policies/needs/group-calls'
 import {
@@ -156,7 +159,16 @@ export function chosenWidening(given: Assessed, need: Need): Widening | undefine
  * A call that only passes through the rule of another decision gets none, and neither does an undecided one.
  */
 export function isWantedForGroup(assessment: ClusterAssessment, need: Need): boolean {
-  if (allowedLinesOfNeed(assessment, need).length > 0) return true
+  // A range that has grown keeps the id of its former line, which lacks the new addresses.
+  const hasNeed = (line: AccessLine): boolean => {
+    const set = setOfLine(line)
+    return (
+      set === undefined ||
+      idsOfPresentRange(assessment.decisions, need).includes(line.id) ||
+      isInSet(assessment, set, need)
+    )
+  }
+  if (allowedLinesOfNeed(assessment, need).some(hasNeed)) return true
   const isOpen = assessment.decisions.asked.has(idOfNeed(need)) || denialsAround(assessment, need).length > 0
   return !isOpen && beforeAnyDecision(assessment).verdictOf(need).kind === 'allowed'
 }

@@ -19,6 +19,7 @@ import { editedSince } from '#policies/reconcile/edited-since'
 import { printDecision, printWait, removeDecisionLines } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
 import { changeLines } from './change-lines'
+import { lackingIn } from './check-edit'
 import { type Choices, missingItemError, reasonsOf } from './choose-items'
 import { subjectOfNeed } from './decision-lines'
 import { withoutWaits } from './end-waits'
@@ -94,7 +95,11 @@ function storeAnswers(before: Listing, after: ClusterAssessment, choices: Choice
     (view, lines) => {
       const own = answers.filter((item) => namespacesOfAnswer(item).includes(view.namespace))
       const answered = withAnswers(view, withWaits(view, lines), new Map(own.map(({ id }) => [id, reasons.get(id)])))
-      return { lines: withoutAnswers(answered, ask) }
+      const confirmed = answered.permits.filter(
+        ({ facts: { by, id, waitId = id } }) => by === 'answer' && own.some((item) => item.id === waitId),
+      )
+      // As with any other --allow, the rules then have all of the line.
+      return { lines: withoutAnswers(answered, ask), allowed: lackingIn(view, confirmed) }
     },
   )
 }

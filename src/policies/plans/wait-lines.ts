@@ -5,8 +5,10 @@ import { printDay } from '#flows/instant'
 import type { LineFacts } from '#policies/access/access-line'
 import { isNote } from '#policies/access/access-line'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { isInSet, setOfLine } from '#policies/decisions/denied-sets'
 import { idOfInternetOffer, idOfNeed, idsOfNeed } from '#policies/decisions/ids'
 import { idsOfPresentRange } from '#policies/decisions/range-lines'
+import { linesOfWait } from '#policies/decisions/stored-ends'
 import { presentTimeOf, waitOf } from '#policies/decisions/waits'
 import { teamsOf } from '#policies/items/teams'
 import type { Need } from '#policies/needs/need'
@@ -24,7 +26,7 @@ export function withWaits(view: Assessed, lines: NamespaceLines): NamespaceLines
   const notes = [...lines.notes]
   for (const need of view.needs) {
     const wait = waitOf(view, need)
-    if (wait === undefined) continue
+    if (wait === undefined || isInWaitingRange(view, wait, need)) continue
     const linesOf = (ids: readonly string[]): readonly LineFacts[] =>
       ids.flatMap((id) => byId.get(id) ?? []).filter(({ verb }) => verb !== 'deny')
     const own = linesOf([...idsOfNeed(need), idOfInternetOffer(idOfNeed(need))])
@@ -53,6 +55,14 @@ export function withWaits(view: Assessed, lines: NamespaceLines): NamespaceLines
       )
   }
   return withChangedFacts({ ...lines, notes }, ({ verb, id }) => (verb === 'deny' ? undefined : marks.get(id)))
+}
+
+/** That line has its mark already. A range that has grown from it is another decision. */
+function isInWaitingRange(view: Assessed, { id }: Wait, need: Need): boolean {
+  return linesOfWait(view.decisions, id).some((line) => {
+    const set = line.date === undefined || line.owner === undefined ? undefined : setOfLine(line)
+    return set !== undefined && isInSet(view, set, need) && !idsOfPresentRange(view.decisions, need).includes(line.id)
+  })
 }
 
 function markOfWait(view: Assessed, need: Need, { id, since, reason }: Wait): Partial<LineFacts> {

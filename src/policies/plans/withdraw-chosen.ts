@@ -154,19 +154,22 @@ function withdrawSet(view: Assessed, lines: NamespaceLines, { item, isDenial }: 
   const written = accessOf(policiesInFiles(view.workspace, view.namespace)).filter((rule) =>
     holes.some(({ ports }) => containsPorts(ports, rule.ports)),
   )
-  // The rule of a stated line can differ from it, as after a deleted denial. It stays, and conflicts with this one.
-  const stated = lines.permits.filter(({ facts }) => facts.by === 'pattern')
-  const others = splitByOrigin(view, written).others.filter(
-    (rule) => rule.isHandwritten || within([rule], allowedBy(linesOfPermits(stated))).length === 0,
-  )
+  const { others } = splitByOrigin(view, written)
   const spared = sparedInside(view, denial, denials)
   const parts = denials.flatMap((line) => partsInSet(view, others, line, spared))
   return {
     permits: lines.permits.filter((permit) => isOwn(permit) || isEndedWait(permit)),
     noteIds: new Set([...ids, ...(item.situation.kind === 'connection-waiting' ? [item.id] : [])]),
     denials: isDenial ? denials : [],
-    parts: parts.filter(({ except }) => isDenial || except === undefined),
+    parts: parts.filter((part) => (part.except === undefined ? !isOfStatedLine(view, lines, part) : isDenial)),
   }
+}
+
+/** The rule of a stated line can differ from it, as after a deleted denial. It can lose addresses, and otherwise conflicts with a denial. */
+function isOfStatedLine({ workspace }: Assessed, { permits }: NamespaceLines, part: RulePart): boolean {
+  const stated = allowedBy(linesOfPermits(permits.filter(({ facts }) => facts.by === 'pattern')))
+  const rules = accessOfParts(workspace, [part]).filter(({ isHandwritten }) => !isHandwritten)
+  return within(rules, stated).length > 0
 }
 
 /** Returns what a denial will spare once these lines are stored. */

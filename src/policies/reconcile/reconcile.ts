@@ -7,22 +7,18 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { refOf } from '#objects/model/meta'
-import type { Access } from '#policies/access/access'
-import { subjectSideOf } from '#policies/access/access'
-import { allowedBy, hasSingleConnection } from '#policies/access/access-line'
 import type { EditablePolicy, RuleAccess } from '#policies/access/access-of'
-import { beyond, isSameEnd, within } from '#policies/access/beyond'
 import type { Compilation } from '#policies/compile/compile'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
 import { keyOfPlaced } from '#policies/compile/compiled-rule'
-import { findMarkedAccess } from '#policies/files/older-rules'
 import type { NamespaceLines } from '#policies/store/permits'
-import { keyOfPermit, linesOfPermits } from '#policies/store/permits'
+import { keyOfPermit } from '#policies/store/permits'
 import type { CompilePlatform } from '#policies/store/platform'
 import { compiledRuleOf, compileFiles, compileWithout } from './compile-files'
 import { createDefaultDeny, createPolicies } from './create-policy'
 import type { Edits } from './edit-policy'
 import { endAdditions } from './end-additions'
+import { findFormerForms } from './former-forms'
 import type { FileView, WrittenRule } from './own-policies'
 import { beyondRules, isUnlocked, rulesOfPolicy, writtenRulesOf } from './own-policies'
 import { groupByPolicy, placeRules } from './place-rules'
@@ -47,13 +43,15 @@ export type LinesChange = {
 
 export function reconcile(view: ReconcileTarget, change: LinesChange, edits: Edits): void {
   const before = compileFiles(view, change.before)
-  const dormant = new Set([...before.dormant].filter((key) => !change.allowed.has(key)))
+  const former = findFormerForms(view, before, change)
+  const allowed = new Set([...change.allowed, ...former.rewritten.map((permit) => keyOfPermit(permit))])
+  const dormant = new Set([...before.dormant].filter((key) => !allowed.has(key)))
   const after = compileWithout(view, change.after, dormant)
   const written = writtenRulesOf(view)
-  const stale = new Set([...findStale(view, { before, after }), ...findFormerForms(view, before, change)])
+  const stale = new Set([...findStale(view, { before, after }), ...former.rules])
   const removed = removedByParts(view, change.parts)
   const remaining = written.filter((rule) => !stale.has(rule) && !removed.has(rule.source))
-  const added = findMissing({ before, after }, { written, remaining }, change.allowed, view.platform)
+  const added = findMissing({ before, after }, { written, remaining }, allowed, view.platform)
   applyDifference(view, { ...change, before, after, stale, added, reprinted: [] }, edits)
 }
 
@@ -120,30 +118,6 @@ function findStale(view: ReconcileTarget, { before, after }: Outputs): readonly 
     if (after.rules.has(key) || compiledRuleOf(before, rule) === undefined) return false
     return !after.covered.has(key) || (before.rules.has(key) && isUnlocked(view, rule.source.policy))
   })
-}
-
-/**
- * Returns the rules of a withdrawn line that were compiled under other conditions, and so are in neither output.
- * The cluster can have had other ranges of its own, or a merge can have added a denial since.
- */
-function findFormerForms(view: ReconcileTarget, compiled: Compilation, change: LinesChange): readonly WrittenRule[] {
-  const others = writtenRulesOf(view).filter(
-    (rule) => rule.home.kind !== 'host' && compiledRuleOf(compiled, rule) === undefined,
-  )
-  if (others.length === 0) return []
-  const kept = new Set(change.after.permits.map((permit) => keyOfPermit(permit)))
-  const gone = change.before.permits.filter((permit) => !kept.has(keyOfPermit(permit)))
-  const withdrawn = beyond(allowedBy(linesOfPermits(gone)), allowedBy(linesOfPermits(change.after.permits)))
-  if (withdrawn.length === 0) return []
-  const ids = [...new Set(gone.map(({ facts }) => facts.id))]
-  const marks = findMarkedAccess({ ...view, policies: policiesOfFolder(view) }, ids)
-  // A person can have added a rule for one address or one port of a wide line.
-  const isOfLine = (rule: WrittenRule): boolean =>
-    !hasSingleConnection({ clients: [rule.client], servers: [rule.server], ports: rule.ports }) ||
-    marks.some(({ id, access }) => access === rule.source && ids.includes(id))
-  const isInside = (rule: WrittenRule, line: Access): boolean =>
-    isSameEnd(line[subjectSideOf(rule)], rule[subjectSideOf(rule)]) && within([rule], [line]).length > 0
-  return others.filter((rule) => isOfLine(rule) && withdrawn.some((line) => isInside(rule, line)))
 }
 
 /**

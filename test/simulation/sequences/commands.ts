@@ -4,7 +4,7 @@ import { dump } from 'js-yaml'
 import { expandLines } from '../../support/stored-lines'
 import type { Choice, Item, Review } from '../review-output'
 import { type Files, isAccessFile, type RecordName } from './directory'
-import { type Decided, denialsOf, forEachMember, isInside, type Line, overlaps } from './precedence'
+import { type Decided, denialsOf, expectationOf, forEachMember, isInside, type Line, overlaps } from './precedence'
 import { members, type SmallCluster, type SmallRecord, type TitledSet } from './small-clusters'
 
 export type State = {
@@ -170,8 +170,8 @@ function decideInner({ cluster: { inner }, reviews }: Start, state: State, verb:
 
 /** `--remove` of a recorded address also takes it out of the blocks of its workload. It leaves a pattern and a range of ports alone. */
 function withoutAddress(decided: Decided, { record }: State, { set: [probe] }: TitledSet): Decided {
-  if (record === 'expired' || !probe.includes('.') || denialsOf(decided, probe).some(({ edit }) => !edit))
-    return decided
+  const isBlocked = denialsOf(decided, probe).some(({ edit }) => !edit) && expectationOf(decided, probe) !== 'open'
+  if (record === 'expired' || !probe.includes('.') || isBlocked) return decided
   const cut = (line: Line): Line =>
     line.verb === 'deny' || line.by === 'pattern' ? line : { ...line, set: line.set.filter((one) => one !== probe) }
   return { ...decided, lines: decided.lines.map(cut) }
