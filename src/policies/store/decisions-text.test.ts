@@ -50,6 +50,7 @@ test.each([
   ['accept 0123abcd a rule digest=0123456789ab', 'expected a bar'],
   ['deny a/b > c/d', 'the pattern has no arrow'],
   ['dney a/b -> c/d', 'did you mean deny?'],
+  ['forbid a/b -> c/d', 'expected "never PATTERN", "except PATTERN", "accept ID"'],
 ])('"%s" is refused', (line, message) => {
   expect(() => parse(line)).toThrow(message)
 })

@@ -197,7 +197,7 @@ function parseLine(verb: string, rest: string, place: string): StoredDecision {
     time === undefined
   )
     throw badRequest(
-      `${place}: expected "deny ID", "accept ID", "retire ID TIME", "ask ID", "allow PATTERN", "deny PATTERN" or "direction NAMESPACE ingress|egress"${didYouMean(verb, verbs) ?? ''}`,
+      `${place}: expected "never PATTERN", "except PATTERN", "accept ID", "decline ID", "retire ID TIME" or "ask ID"${didYouMean(verb, verbs) ?? ''}`,
     )
   const text = withPlainArrows(withoutQuotes(words.join(' ')))
   if (/\s(?:from|until)=\d{4}-\d\d-\d\dT|\sdigest=[0-9a-f]{12}$/.test(text))
