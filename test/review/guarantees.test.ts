@@ -65,7 +65,7 @@ test('only an edit of the file lifts it, and that leads the review of the change
 test('the trial that a review prints keeps it, and the same trial without --except violates it', async () => {
   const cluster = await guarded()
   cluster.record({ ...market, workloads: [...market.workloads, 'dev/fresh'] })
-  const { items } = await cluster.review()
+  const { items } = await cluster.review('--from', './base')
   const { command } = items.find(({ code }) => code === 'workload-unseen')
   expect(command).toContain('policy trial dev/deployment/fresh --except payments ')
   const violations = async (...except: string[]) => {

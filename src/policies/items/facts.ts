@@ -74,6 +74,8 @@ export type Fact =
   | { readonly kind: 'only-through-trial' }
   /** Only another recording can show its calls. */
   | { readonly kind: 'record-again' }
+  /** The cluster has no policy, so a run of the workload is recorded without a trial. */
+  | { readonly kind: 'needs-no-trial' }
   /** The user has denied a set that includes the connection, so only its own id allows it. */
   | { readonly kind: 'inside-denial'; readonly denial: string }
   /** `exception` is the narrower pattern that would allow the connection. */

@@ -80,7 +80,7 @@ export function rulesToClose(
 
 export function narrowestOf(matched: readonly RuleAtPort[]): readonly RulePart[] {
   return distinct(
-    [...groupBy(matched, ({ rule }) => rule).values()].flatMap((same) => {
+    [...groupBy(matched, ({ rule }) => rule).values()].flatMap((same): readonly RulePart[] => {
       const [{ policy, rule }] = same
       const ports = new Set(same.flatMap((one) => one.ports))
       const isShared = rule.ports !== 'any' && ports.size < rule.ports.length

@@ -80,6 +80,8 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
       return [{ label: 'Risk', text: 'it will fail when it reconnects, because the applied policies deny it' }]
     case 'record-again':
       return [{ label: 'Fix', text: 'run portolan record again, and start this workload meanwhile' }]
+    case 'needs-no-trial':
+      return [{ label: 'Fix', text: 'let it run before you apply the policies, and review the new record' }]
     case 'lookup-refused':
       return [note(`the DNS proxy refuses the lookup of ${fact.name}`)]
     case 'applied-policy':

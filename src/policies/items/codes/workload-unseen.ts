@@ -2,8 +2,12 @@
 
 import { distinctValues } from '#base/distinct-values'
 import { shellCommand } from '#base/shell-command'
+import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { hasRealPods } from '#objects/model/pod'
+import { countPolicies } from '#objects/model/policy-kinds'
 import type { Workload } from '#objects/model/workload'
+import type { AppliedPolicies } from '#policies/assessment/enforced-policies'
 import type { Assessed, NamespaceFiles } from '#policies/assessment/namespace-view'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { type Need, needTitle } from '#policies/needs/need'
@@ -104,14 +108,26 @@ function secretSettingsOf(workload: Workload | undefined): readonly string[] {
 }
 
 function trialFacts(
-  assessed: Judging & NamespaceFiles & Pick<Assessed, 'clusterFlags' | 'context' | 'decisions' | 'later' | 'origin'>,
+  assessed: AppliedPolicies &
+    Judging &
+    NamespaceFiles &
+    Pick<Assessed, 'clusterFlags' | 'decisions' | 'later' | 'origin'>,
   owner: PodOwner,
 ): readonly Fact[] {
   // Nothing would record the trial.
   if (assessed.origin?.kind === 'saved') return [{ kind: 'record-again' }]
+  if (hasNoAppliedPolicy(assessed)) return [{ kind: 'needs-no-trial' }]
   const { except, broken } = trialLimitsOf(assessed, owner)
   if (broken.length > 0) return broken.map((guarantee) => ({ kind: 'trial-against-guarantee', guarantee }))
   return [{ kind: 'command', purpose: 'start-trial', command: trialCommand(assessed, owner, except) }]
+}
+
+/** A trial then has no policy, which kubectl refuses. Manifests alone do not show what is applied. */
+function hasNoAppliedPolicy({ context, today }: AppliedPolicies): boolean {
+  const { cluster } = today.policyIndex
+  return (
+    hasRealPods(cluster) && countPolicies(cluster) === 0 && !context.gaps.some((gap) => gapMayHidePolicy(context, gap))
+  )
 }
 
 function trialCommand(
