@@ -43,6 +43,18 @@ test('a file reads the same with a byte order mark, CRLF and its lines in anothe
   expect(print(parse(saved))).toBe(text)
 })
 
+test.each(['→', ' -> ', ' â†’ ', ' ? '])('the calls of a wait can have the arrow %j', (arrow) => {
+  const calls = `81.2.69.1${arrow}data/api:8080; 82.2.69.2${arrow}data/api:8080`
+  const { lines } = parse(`${source}namespace data
+workload data/api Deployment app=api
+wait internet -> data/api:8080 | date=2027-01-05 scope=member calls="${calls}" wait=85f3d9a5 id=338c7b3f.1f7
+`)
+  expect(lines.find(({ verb }) => verb === 'wait').subjects).toEqual([
+    '81.2.69.1 → data/api:8080',
+    '82.2.69.2 → data/api:8080',
+  ])
+})
+
 test.each([
   ['allow shop/web -> shop/db:5432', ['shop/app=web -> shop/app=db on 5432', 'shop/app=web -> shop/app=db on 5432']],
   ['allow shop/web -> 10.20.0.0/22:53/UDP', ['shop/app=web -> 10.20.0.0/22 on 53/UDP']],

@@ -19,6 +19,7 @@ import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-li
 import { accessSides, canBeWidened, decisionWays } from '#policies/access/access-line'
 import { isOneAddress } from '#policies/access/index-access'
 import { portProtocols } from '#policies/patterns/port-sets'
+import { withPlainArrows } from '#policies/patterns/typed-text'
 import { everyPod } from '#policies/store/end-titles'
 import { idOfAdopted, idOfBaselineKey, itemId } from '#policies/store/item-id'
 import { choiceOf } from '#policies/store/line-fields'
@@ -199,7 +200,7 @@ function subjectsOfRow(
   )
     return undefined
   const calls = id !== undefined && verb === 'wait' ? fields.get('calls') : undefined
-  if (calls !== undefined) return calls.split('; ')
+  if (calls !== undefined) return calls.split('; ').map(withPlainArrows)
   const hasName = parseTitledEnd(parseConnection(title)?.target ?? '')?.kind === 'name'
   const ofRule = server.ends.flatMap((end) =>
     hasName && end.kind === 'range' && isOneAddress(end) ? printIp(end.cidr.ip) : [],
