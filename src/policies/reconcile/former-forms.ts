@@ -18,13 +18,17 @@ import { writtenRulesOf } from './own-policies'
 import type { ReconcileTarget } from './target'
 import { policiesOfFolder } from './target'
 
-type Change = { readonly before: NamespaceLines; readonly after: NamespaceLines }
+type LinesBeforeAndAfter = { readonly before: NamespaceLines; readonly after: NamespaceLines }
 
 /** `rewritten` are the permits that stay, and whose rules must take the place of these. */
 export type FormerForms = { readonly rules: readonly WrittenRule[]; readonly rewritten: readonly Permit[] }
 
 /** Returns those that a change must delete: their line is withdrawn, or a new denial takes something from it. */
-export function findFormerForms(view: ReconcileTarget, compiled: Compilation, change: Change): FormerForms {
+export function findFormerForms(
+  view: ReconcileTarget,
+  compiled: Compilation,
+  change: LinesBeforeAndAfter,
+): FormerForms {
   const unknown = writtenRulesOf(view).filter(
     (rule) => rule.home.kind !== 'host' && compiledRuleOf(compiled, rule) === undefined,
   )
@@ -39,7 +43,7 @@ export function findFormerForms(view: ReconcileTarget, compiled: Compilation, ch
 function ofWithdrawnLines(
   view: ReconcileTarget,
   rules: readonly WrittenRule[],
-  { before, after }: Change,
+  { before, after }: LinesBeforeAndAfter,
 ): readonly WrittenRule[] {
   const kept = new Set(after.permits.map((permit) => keyOfPermit(permit)))
   const gone = before.permits.filter((permit) => !kept.has(keyOfPermit(permit)))
@@ -55,7 +59,7 @@ function ofWithdrawnLines(
 function ofDeniedLines(
   view: ReconcileTarget,
   rules: readonly WrittenRule[],
-  { before, after }: Change,
+  { before, after }: LinesBeforeAndAfter,
 ): readonly { readonly rule: WrittenRule; readonly permits: readonly Permit[] }[] {
   const notes = after.notes.filter((note) => note.verb === 'deny' && !before.notes.includes(note))
   if (notes.length === 0) return []
