@@ -61,7 +61,9 @@ function save(history: History, policies: ReadonlyMap<string, string>) {
   write('objects.json', history.objects())
   write('flows.jsonl', history.rows.map((row) => `${JSON.stringify(row)}\n`).join(''))
   for (const [name, text] of policies) write(`policies/${name.replaceAll('/', '-')}`, text)
-  if (history.decisions !== undefined) write('policies/portolan-decisions.txt', history.decisions)
+  const { text, access } = history.decisions ?? {}
+  if (text !== undefined) write('policies/portolan-decisions.txt', text)
+  if (access !== undefined) write('policies/portolan-access.txt', access)
   return async (command: string) => {
     const words = `${command} --from ./objects.json -o json`.split(' ')
     const { code, out, err } = await runWords(words.map((word) => word.replace(/^\.\//, `${directory}/`)))

@@ -26,7 +26,8 @@ export class History {
   dependencies: Dependency[] = []
   paused = new Set<string>()
   files = new Map<string, string>()
-  decisions: string | undefined
+  /** The texts of the decisions file and of the access file. */
+  decisions: { text?: string; access?: string } | undefined
   applied = []
   appliedOn = 0
   /** How often each workload was released, or the name failed over. */
@@ -120,7 +121,7 @@ export class History {
     const context = createContext({ cluster: parseCluster(this.objects()).value })
     const input = {
       files: new Map(this.files),
-      ...storedInputOf({ home: { path: 'portolan-decisions.txt', text: this.decisions } }),
+      ...storedInputOf({ home: { path: 'portolan-decisions.txt', ...this.decisions } }),
       rendering: { doubts: [], isOnly: false },
     }
     const query = queryReviewer(context, { start: closedNamespaces, inputOf: () => input }, emptyDirectory)
@@ -129,7 +130,8 @@ export class History {
     query.add(this.flows)
     const { reports, workspace, outcome } = query.finish([])(choices)
     this.files = workspace.get('shop').files
-    this.decisions = homeFileOf(workspace.get('shop')).text
+    const { text, access } = homeFileOf(workspace.get('shop'))
+    this.decisions = { text, access }
     const results = reports.filter(({ affectsStatus }) => affectsStatus)
     return {
       isReady: results.every(({ status }) => status === 'ready'),
