@@ -53,6 +53,7 @@ const annotations = new Set([
   'kustomize.toolkit.fluxcd.io/ssa',
   'linkerd.io/proxy-version',
   'meta.helm.sh/release-name',
+  'meta.helm.sh/release-namespace',
   'prometheus.io/scrape',
   'v1.multus-cni.io/default-network',
 ])
