@@ -136,7 +136,7 @@ describeLab('incidents in real containers, with only a kubeconfig', () => {
 
   test('without the permissions, the answer says what was not read or tried', async () => {
     expect(await run(roles.view, 'explain', 'shop/web', '--probe')).toMatch(
-      /^3 UNKNOWN .* Not tried .*the role lacks .* pods\/portforward/,
+      /^3 UNKNOWN .* Not tried .*HTTP 403 from pods\/portforward: .* is forbidden/,
     )
     await lab.kubectl([
       'create',

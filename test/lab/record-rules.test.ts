@@ -211,7 +211,7 @@ describeLab('portolan record on a cluster with rules', () => {
 
     expect(await running.ended, running.output()).toBe(0)
     const access = await lab.hub.run(['grep', '-rh', ' -> ', join(lab.directory, 'joined')])
-    expect(access).toContain('shop/app=tests -> shop/app=api on 8080')
+    expect(access).toContain('allow shop/tests -> shop/api:8080')
   })
 
   test('gives no Job to a node beyond the limit', async () => {

@@ -145,13 +145,15 @@ describeLab('portolan record in a cluster that is already running', () => {
       'bank/app=export -> bank/app=cache on 6379',
       'bank/app=teller -> bank/app=store on 6379',
     ])
-    idleId = /^allow (\w+) bank\/app=billing -> bank\/app=store/m.exec(access)?.[1] ?? ''
+    idleId = /^allow (\w+) bank\/app=billing -> bank\/app=store/m.exec(expandLines(access))?.[1] ?? ''
     expect(result.output).toContain('bank/export → payments.example.net:80 is declared, and was not recorded')
     expect(result.output).toContain('Deployment bank/legacy did not run')
   })
 
   test('the advice is to apply, record again and verify, without a trial', () => {
-    expect(flat(first.stdout)).toMatch(/Apply kubectl .* portolan record policies -n bank .* portolan policy verify/)
+    expect(flat(first.stdout)).toMatch(
+      /Apply portolan policy print .* kubectl .* portolan record policies -n bank .* portolan policy verify/,
+    )
     expect(first.stdout).not.toContain('trial')
   })
 
