@@ -38,26 +38,34 @@ export function allowingRules(
   directions: readonly Direction[],
   more: readonly ClassifiedUse[] = [],
 ): readonly AllowingRules[] {
+  return directions.map((direction) => ({
+    direction,
+    matched: allowingRulesByPair(assessed, need, direction, more).flat(),
+  }))
+}
+
+/** The allow rules of each pair of endpoints of a need. Different rules can allow different addresses or ports of one need. */
+export function allowingRulesByPair(
+  assessed: Judging & Pick<Assessed, 'verdictOf'>,
+  need: Need,
+  direction: Direction,
+  more: readonly ClassifiedUse[] = [],
+): readonly (readonly RuleAtPort[])[] {
   const own = assessed.usesOf(need)
   const all = more.length === 0 ? own : [...own, ...more]
   const skipsProbes = all.some(({ isProbe }) => isProbe) && assessed.verdictOf(need).kind === 'exempt'
   const uses = firstOfEachClass(skipsProbes ? all.filter(({ isProbe }) => !isProbe) : all)
   // A flow lacks the name of its job, which the next pod has.
   const hasJob = ownersOf(need).some(({ isScheduled }) => isScheduled)
-  return directions.map((direction) => {
-    const at = (pair: EndpointPair): readonly RuleAtPort[] => {
-      const hop = hopOf(assessed.policyIndex, need, pair, direction)
-      return rulesAtPort(selectRules(assessed.policyIndex, direction, hop.ends), hop.at).filter(
-        ({ rule }) => rule.action === 'allow',
-      )
-    }
-    const matched: RuleAtPort[] = []
-    for (const use of uses) {
-      matched.push(...at(use.pair))
-      if (hasJob) matched.push(...at(nextPair(assessed, use)).filter(({ isCertain }) => isCertain))
-    }
-    return { direction, matched }
-  })
+  const at = (pair: EndpointPair): readonly RuleAtPort[] => {
+    const hop = hopOf(assessed.policyIndex, need, pair, direction)
+    return rulesAtPort(selectRules(assessed.policyIndex, direction, hop.ends), hop.at).filter(
+      ({ rule }) => rule.action === 'allow',
+    )
+  }
+  return uses.map((use) =>
+    hasJob ? [...at(use.pair), ...at(nextPair(assessed, use)).filter(({ isCertain }) => isCertain)] : at(use.pair),
+  )
 }
 
 /**

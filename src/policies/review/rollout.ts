@@ -5,8 +5,8 @@ import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rul
 import { directions } from '#policies/access/access'
 import { closedToday, enforcedToday } from '#policies/assessment/denied-today'
 import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
-import { allowingRules } from '#policies/items/rule-parts'
-import { subjectOf, workloadEnd } from '#policies/needs/need'
+import { allowingRulesByPair } from '#policies/items/rule-parts'
+import { type Need, subjectOf, workloadEnd } from '#policies/needs/need'
 import { accessChanges } from '#policies/plans/access-difference'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Judging } from '#policies/standing/judging'
@@ -72,14 +72,13 @@ function canIsolateEarly(assessed: Assessed, direction: Direction): boolean {
     const own = all.filter((policy) => !general.includes(policy))
     const candidates = own.length > 0 ? own : all
     if (all.length < 2 || isolating(today, owner).length > 0 || assessed.standingOf(need) !== 'allowed') return false
-    const allowing = allowingRules(assessed, need, [direction]).flatMap(({ matched }) =>
-      matched.map(({ policy }) => policy),
+    return allowingPoliciesByPair(assessed, need, direction).some((allowing) =>
+      candidates.some((policy) => !allowing.includes(policy)),
     )
-    return allowing.length > 0 && candidates.some((policy) => !allowing.includes(policy))
   })
 }
 
-/** Whether a need has only a rule for every pod that is not applied yet, while another policy isolates its pod too. */
+/** Whether a connection has only a rule for every pod that is not applied yet, while another policy isolates its pod too. */
 function dependsOnBaseline(assessed: Assessed, direction: Direction): boolean {
   const { policyIndex, unlabeledPod, namespace, today } = assessed
   const general = policiesSelecting(policyIndex, direction, unlabeledPod.of)
@@ -88,16 +87,28 @@ function dependsOnBaseline(assessed: Assessed, direction: Direction): boolean {
   return assessed.needs.some((need) => {
     const { owner } = subjectOf(need, direction)
     if (owner?.namespace !== namespace || assessed.standingOf(need) !== 'allowed') return false
-    const allowingUnder = (view: Judging & Pick<Assessed, 'verdictOf'>): ReadonlySet<CompiledPolicy> =>
-      new Set(allowingRules(view, need, [direction]).flatMap(({ matched }) => matched.map(({ policy }) => policy)))
-    const allowing = allowingUnder(assessed)
-    if (allowing.size === 0 || [...allowing].some((policy) => !general.policies.includes(policy))) return false
-    const allowingToday = [...allowingUnder({ ...assessed, ...today })]
+    const dependent = allowingPoliciesByPair(assessed, need, direction).filter((allowing) =>
+      allowing.every((policy) => general.policies.includes(policy)),
+    )
+    if (dependent.length === 0) return false
+    const allowingToday = allowingPoliciesByPair({ ...assessed, ...today }, need, direction).flat()
     if (allowingToday.some((policy) => applied.includes(policy))) return false
     // The applied default deny isolates the pod as soon as its own policy has given up the rule.
     if (allowingToday.length > 0 && applied.some(({ isolates }) => isolates)) return true
-    return policiesSelecting(policyIndex, direction, assessed.endpointOf(owner).of).policies.length > allowing.size
+    const selecting = policiesSelecting(policyIndex, direction, assessed.endpointOf(owner).of).policies
+    return dependent.some((allowing) => selecting.length > allowing.length)
   })
+}
+
+/** For each pair of endpoints of a need that has a rule, the policies that allow it. */
+function allowingPoliciesByPair(
+  view: Judging & Pick<Assessed, 'verdictOf'>,
+  need: Need,
+  direction: Direction,
+): readonly (readonly CompiledPolicy[])[] {
+  return allowingRulesByPair(view, need, direction)
+    .filter((matched) => matched.length > 0)
+    .map((matched) => [...new Set(matched.map(({ policy }) => policy))])
 }
 
 /** Whether the files of a namespace that is closed already take no access away, so that its other items need not hold them up. */
