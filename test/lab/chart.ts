@@ -1,5 +1,6 @@
 /** Installs charts/portolan in a lab with Helm, and starts its pods from the built program in dist/. */
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { readSecret, startContainer, waitForProbes } from './container'
 import { eventually } from './eventually'
 import type { LabProcess } from './host'
@@ -38,7 +39,12 @@ export async function installChart(lab: Lab, values: object = {}): Promise<Insta
   const helm = (args: readonly string[], input: object = {}): Promise<string> =>
     lab.hub.run(['helm', '--namespace', namespace, ...args], { input: JSON.stringify(input) })
   const token: Installation['token'] = (scope) => readSecret(lab, namespace, 'portolan-tokens', scope)
-  const startAgents = () => Promise.all(lab.nodes.map(({ name }) => startComponent(lab, 'agent', name)))
+  async function startAgents(): Promise<Component[]> {
+    const started = await Promise.all(lab.nodes.map(({ name }) => startComponent(lab, 'agent', name)))
+    // A start time has whole seconds, so the start of a pod in the same second as its agent's does not count as captured.
+    await sleep(1000)
+    return started
+  }
 
   await helm(['install', 'portolan', chartPath, '--create-namespace', '--values', '-'], values)
   const broker = await startComponent(lab, 'broker')

@@ -29,12 +29,21 @@ const progressIntervalMs = 15_000
 const skipAfterMs = 45_000
 /** If all nodes are slow to pull the image, the others get this long after the first. */
 const laggardMs = 20_000
+/** Kubernetes rounds the start time of a pod down to the second. */
+const startTimeRoundingMs = 1000
 
 /**
  * Resolves with the nodes that the recording starts without. Throws if it cannot start, because all pods would then look silent.
  * Returns early if `signal` is aborted.
  */
 export async function waitForCapture(recording: Recording, setting: StartSetting): Promise<readonly string[]> {
+  const skipped = await waitForFirstReports(recording, setting)
+  // A pod that starts in the same second as its agent seems older than the capture, and the review would report a gap.
+  if (!setting.signal.aborted) await sleep(startTimeRoundingMs)
+  return skipped
+}
+
+async function waitForFirstReports(recording: Recording, setting: StartSetting): Promise<readonly string[]> {
   const { recorder, reports } = recording
   const { signal, timeoutMs, remedy, skipsNodes, say } = setting
   const startedAt = performance.now()
