@@ -4,10 +4,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { describeLab } from '../describe-lab'
 import { type Lab, startLab } from '../lab'
 import { withPeer } from './peer'
-import { echoService, patiently, type Recorder, startRecorder } from './recorder'
+import { apartMs, echoService, patiently, type Recorder, startRecorder } from './recorder'
 
-/** Longer than the rounding of a pod's start and of an entry's timeout. */
-const apartMs = 4500
 const held = { hold: true }
 
 describeLab('an agent that starts after its pods have connected', () => {
@@ -106,5 +104,26 @@ describeLab('an agent that starts after its pods have connected', () => {
     // Seven flows, of which two exist for both IP families.
     await expect.poll(seenAgain, patiently).toBe(9)
     await expect.poll(counts, patiently).toEqual(expected)
+  })
+})
+
+describeLab('an agent that finds a connection from the first seconds of its server', () => {
+  let lab: Lab
+  afterAll(() => lab?.stop())
+
+  test('the server counts it, and the client has the flow from its next packet on', async () => {
+    lab = await startLab({ nodes: [{ name: 'a' }] })
+    const recorder = await startRecorder(lab)
+    const client = await withPeer(lab.addPod({ name: 'client' }))
+    await sleep(apartMs)
+    const server = await withPeer(lab.addPod({ name: 'server' }))
+    await client.send('tcp', server.ip, 40_000, held)
+    await recorder.startAgent('a')
+    await expect.poll(async () => (await recorder.agents())[0]?.openConnections, patiently).toBe('read')
+    await client.send('resume')
+    // The client's end is counted only if the server was slow to start, so that the entry is clearly its own.
+    await expect
+      .poll(() => recorder.counts('port=40000'), patiently)
+      .toEqual({ 'client > server 40000/TCP': expect.toBeOneOf([0, 1]), 'server < client 40000/TCP': 1 })
   })
 })

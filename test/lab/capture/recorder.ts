@@ -129,3 +129,6 @@ export function echoService(name: string, app: string, namespace = 'default') {
 }
 
 export const patiently = { timeout: 45_000, interval: 400 }
+
+/** Longer than the rounding of a pod's start and of a conntrack entry's timeout, so that an agent knows which came first. */
+export const apartMs = 4500

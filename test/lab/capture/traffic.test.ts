@@ -1,10 +1,11 @@
 /** Flow capture on real traffic, with every pod wiring under both kube-proxy modes. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { describeLab } from '../describe-lab'
 import { eventually } from '../eventually'
 import { type Lab, startLab } from '../lab'
 import { withPeer } from './peer'
-import { echoService, patiently, portolan, type Recorder, startRecorder } from './recorder'
+import { apartMs, echoService, patiently, portolan, type Recorder, startRecorder } from './recorder'
 
 const nodes = (['routed', 'bridge', 'ptp'] as const).flatMap((wiring) =>
   (['iptables', 'nftables'] as const).map((proxy) => ({ name: `${wiring}-${proxy}`, wiring, proxy })),
@@ -21,6 +22,7 @@ describeLab('flow capture', () => {
     const [client, server] = [await addPod('client'), await addPod('server')]
     const { spec } = await lab.api('POST', `/api/v1/namespaces/${name}/services`, echoService('echo', 'server', name))
     await lab.waitForProxies(server.ip, server.ipv6)
+    await sleep(apartMs)
     // A low client port and a high server port, so that port numbers suggest the wrong direction.
     await client.send('tcp', server.ip, 40000, { localPort: 443, hold: true })
     await recorder.startAgent(name)
