@@ -21,6 +21,9 @@ async function connect(database: string) {
 async function attachDuringRead(database: string, reader: Session, afterwards: 'refresh' | 'nothing') {
   const { engine, store } = await connect(database)
   const [other = ''] = await listPartitionDays(engine)
+  const { rows } = await reader.query<{ pid: number }>({ text: 'select pg_backend_pid() as pid' })
+  // Another process, such as an autovacuum worker, can wait for the same lock.
+  const readerIsBlocked = { text: 'select where pg_backend_pid() = any (pg_blocking_pids($1))', values: [rows[0]?.pid] }
   // Afterwards the reader has everything cached, except the list and one partition's row in pg_class.
   await reader.query({ text: 'select from flows' })
   for (const table of ['flows', partitionName(other)])
@@ -36,8 +39,7 @@ async function attachDuringRead(database: string, reader: Session, afterwards: '
           const made = await attach(session)
           await session.query({ text: 'lock pg_class' })
           reading = reader.query({ text: 'select from flows' })
-          const waiting = `select from pg_locks where not granted and pg_backend_pid() = any (pg_blocking_pids(pid))`
-          await vi.waitFor(async () => expect((await session.query({ text: waiting })).rows).toHaveLength(1), 30_000)
+          await vi.waitFor(async () => expect((await session.query(readerIsBlocked)).rows).toHaveLength(1), 30_000)
           return made
         })
         await reading
