@@ -34,6 +34,7 @@ export const longBackgroundTests = [
   'src/query/symptom/line-time.property.test.ts',
   'src/query/verdicts.property.test.ts',
   'test/check/recorded-plugins.test.ts',
+  'test/review/address-sequences.property.test.ts',
   'test/review/compiled-company.test.ts',
   'test/review/line-sequences.property.test.ts',
   // The simulation, which runs by default, tests the same parts of the review.
