@@ -35,7 +35,7 @@ test('a rule with many address blocks counts as one', async () => {
   const blocks = [1, 3, 5].map((third) => `{ipBlock: {cidr: 52.1.${third}.0/24}}`)
   const spec = `podSelector: {matchLabels: {app: web}}\npolicyTypes: [Egress]\negress: [{to: [${blocks}], ports: [{port: 443}]}]`
   write('policies/shop/vendor.yaml', policy('vendor', spec, 'shop'))
-  expect((await print('--base', './base', '-o', 'md')).out).toContain('1 new rule is wide')
+  expect((await print('--base', './base', '-o', 'md')).out).toContain('1 new rule is permissive')
 })
 
 test('the commands cover the whole directory despite a handwritten policy and a file of another kind', async () => {

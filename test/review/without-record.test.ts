@@ -109,7 +109,7 @@ describe('a change', () => {
     ['cuts a declared connection', closed, defaultDeny, 1, 'shop/api → shop/db:8080'],
     ['lifts a default deny', closed, dbAdmits('api'), 1, 'is removed'],
     ['lifts it with a rule', closed, closed + policy('all', 'podSelector: {}, ingress: [{}]'), 1, 'every pod of shop'],
-    ['opens one workload to everyone', closed, closed + publicWeb, 0, 'a new rule is wide: everyone → shop/web'],
+    ['opens one workload to everyone', closed, closed + publicWeb, 0, 'a new rule is permissive: everyone → shop/web'],
     ['closes a namespace', '', closed, 3, 'the record cannot show'],
     ['edits a namespace without workloads', defaultDeny.replace('shop', 'pay'), '', 3, 'no workload in pay'],
   ])('that %s', async (_, base, head, code, text) => {

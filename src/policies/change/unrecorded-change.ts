@@ -102,7 +102,7 @@ export function openedAccessNotes(change: Change, items: readonly ListedItem[]):
     .filter((item) => item.kind === 'open' && !countsWithoutRecord(change, item))
     .map(({ title, parts }) =>
       reviewFinding('review.opens-widely', {
-        message: `${parts.length === 0 ? 'the change opens wide access' : 'a new rule is wide'}: ${title}`,
+        message: `${parts.length === 0 ? 'the change allows broad access' : 'a new rule is permissive'}: ${title}`,
       }),
     )
 }

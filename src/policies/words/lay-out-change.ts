@@ -174,7 +174,7 @@ function wordCautions(
       counted(stopping.decided.length, 'recorded connection stops', 'recorded connections stop'),
     suspicious.length > 0 &&
       counted(suspicious.length, 'unexplained connection is allowed', 'unexplained connections are allowed'),
-    wide.length > 0 && counted(countWideRules(wide), 'new rule is wide', 'new rules are wide'),
+    wide.length > 0 && counted(countWideRules(wide), 'new rule is permissive', 'new rules are permissive'),
     unmatched.length > 0 && counted(unmatched.length, 'new rule has no record', 'new rules have no record'),
     gains > 0 && `${counted(gains, 'pair gains', 'pairs gain')} access without a record`,
   ].filter((text) => text !== false)

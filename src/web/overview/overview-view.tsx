@@ -115,7 +115,7 @@ function Topics({ screen, open }: { readonly screen: Screen; readonly open: read
       name: 'Optional',
       count: optional.length,
       tone: 'plain',
-      text: 'rules that are wide or unused, or that may break later',
+      text: 'rules that are permissive or unused, or that may break later',
       href: `/review?item=${optional[0]?.id}`,
     },
   ].filter(({ count }) => count > 0)
