@@ -222,7 +222,7 @@ export function missingItemError({ assessment }: Listing, verb: AnswerVerb, id: 
   const earlier = earlierDecision(assessment, id)
   if (earlier !== undefined) return conflictError(decisions, { verb, id }, earlier)
   return judged.size < namespaces.size
-    ? refuseFlag(`--${verb} ${id}`, 'no started namespace has this item', {
+    ? refuseFlag(`--${verb} ${id}`, 'no reviewed namespace has this item', {
         withFlags:
           'start its namespace with --start or -n, or to change a decided connection, run policy allow or policy block',
         withoutFlags: 'select its namespace for the review, or change a decided connection on the page of its workload',
