@@ -55,14 +55,17 @@ function homeViewOf(view: Assessed, need: Need): Assessed {
   return view.workspace.has(homeOf(need)) ? viewOf(view.assessment, homeOf(need)) : view
 }
 
+function hasKnownEnds(view: Assessed, need: Need): boolean {
+  return need.target.kind !== 'unattributed' && need.target.kind !== 'guess' && !isFurtherVisitor(view, need)
+}
+
 /** Whoever admits clients from outside the cluster has decided about each further visitor of that port. */
-function hasKnownEnds({ needs }: Assessed, need: Need): boolean {
+export function isFurtherVisitor({ needs }: Assessed, need: Need): boolean {
   const { source, target, port } = need
-  if (target.kind === 'unattributed' || target.kind === 'guess') return false
-  if (source.owner !== undefined) return true
+  if (source.owner !== undefined) return false
   const isOtherVisitor = (other: Need): boolean =>
     other !== need && other.source.owner === undefined && other.target.key === target.key && other.port === port
-  return source.kind === 'fixed' && !needs.some(isOtherVisitor)
+  return source.kind !== 'fixed' || needs.some(isOtherVisitor)
 }
 
 /** A new workload explains its first calls from its second day on. This covers the first day. */

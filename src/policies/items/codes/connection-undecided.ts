@@ -36,7 +36,7 @@ import { acceptance, blocking, type Choice, choice } from '../choices'
 import { evidenceFacts } from '../facts'
 import { irregularityOf, isUnexplained } from '../irregularity'
 import type { Item, RulePart } from '../item'
-import { admittingParts, isNewBehindWiderRule } from '../new-traffic'
+import { admittingParts, isFurtherVisitor, isNewBehindWiderRule } from '../new-traffic'
 import { distinct } from '../rule-parts'
 import { specialPeerFacts } from '../special-peers'
 import { callsOfTwins, canLeaveOut, partsToBlock } from '../waiting-parts'
@@ -111,6 +111,8 @@ function isNewBehindSharedRule(view: Assessed, need: Need): boolean {
   const lines = [...linesWithId(view.decisions, idOfNeed(need)), ...linesOfPortRanges(view, need)]
   if (lines.some(({ verb, by }) => verb === 'allow' && by === 'id')) return false
   if (isInOpenNamespace) return true
+  // The server's own line admits this visitor, with or without the group.
+  if (isFurtherVisitor(view, need) && linesContaining(view, need).some(({ verb }) => verb === 'allow')) return false
   // A new member only does what the user has allowed its group.
   return (
     trafficOfGroup(view.clusterNeeds, need) === undefined &&
