@@ -1,5 +1,9 @@
-/** In which order a review applies two policies that each allow a part of one connection. */
+/** In which order a review applies two policies that each allow a part of one connection, or may allow it. */
 import { expect, test } from 'vitest'
+import { finishReview } from '../simulation/finish-review'
+import { runPrintedCommands } from '../simulation/run-printed-commands'
+import { call, hosts, reviewed } from '../simulation/small-shop'
+import type { Host } from '../simulation/world'
 import { outside, policy, reviewer, workload } from '../support/review'
 
 const node = (name: string, address: string): string =>
@@ -36,3 +40,25 @@ test('two policies that each allow one address are applied under a trial', () =>
 test('a policy that leaves one address to a rule for every pod is applied under a trial', () => {
   expect(orderOf([web, [addresses[0]]], ['{}', [addresses[1]]])).toBe('on-trial')
 })
+
+test.each(['eks-auto', 'cilium'] as const)(
+  'on %s, a rule for a name does not replace the rule for an address that moves to the default deny',
+  async (platform) => {
+    const pay: Host = { id: 'pay', kind: 'outside', name: 'api.pay.example.com', addresses: ['52.10.4.9'] }
+    const shop = await reviewed({
+      platform,
+      hosts: [...hosts, pay],
+      calls: [call('shop/web', 'office', 443), call('shop/web', 'pay', 443)],
+    })
+    await finishReview(shop, 'items')
+    shop.applied = shop.policies()
+    shop.pass(1)
+    await shop.refresh()
+    expect(await shop.decide('--allow', 'shop/* -> 10.30.0.0/24:*')).toBeUndefined()
+
+    await runPrintedCommands(shop)
+    const { out } = await shop.run('policy', 'review', './policies', '-A', ...shop.inputs)
+
+    expect(out).toContain('kubectl apply -l portolan.dev/default-deny')
+  },
+)

@@ -68,22 +68,24 @@ export function allowingRulesByPair(
   )
 }
 
-/**
- * The allow rules that must go to close a need.
- * Every rule for a DNS name may match a bare address. Such a rule counts only if no other one certainly admits the address.
- */
+/** The allow rules that must go to close a need. */
 export function rulesToClose(
   assessed: Judging & Pick<Assessed, 'verdictOf'>,
   need: Need,
   directions: readonly Direction[],
   more: readonly ClassifiedUse[] = [],
 ): readonly AllowingRules[] {
-  const rules = allowingRules(assessed, need, directions, more)
-  if (need.target.owner !== undefined || need.target.kind === 'name' || isGuessed(need)) return rules
-  return rules.map(({ direction, matched }) => {
-    const certain = matched.filter(({ isCertain }) => isCertain)
-    return { direction, matched: certain.length > 0 ? certain : matched }
-  })
+  return allowingRules(assessed, need, directions, more).map(({ direction, matched }) => ({
+    direction,
+    matched: rulesThatCount(need, matched),
+  }))
+}
+
+/** Every rule for a DNS name may match a bare address. Such a rule counts only if no other one certainly admits the address. */
+export function rulesThatCount(need: Need, matched: readonly RuleAtPort[]): readonly RuleAtPort[] {
+  if (need.target.owner !== undefined || need.target.kind === 'name' || isGuessed(need)) return matched
+  const certain = matched.filter(({ isCertain }) => isCertain)
+  return certain.length > 0 ? certain : matched
 }
 
 export function narrowestOf(matched: readonly RuleAtPort[]): readonly RulePart[] {

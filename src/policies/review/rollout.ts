@@ -5,7 +5,7 @@ import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rul
 import { directions } from '#policies/access/access'
 import { closedToday, enforcedToday } from '#policies/assessment/denied-today'
 import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
-import { allowingRulesByPair } from '#policies/items/rule-parts'
+import { allowingRulesByPair, rulesThatCount } from '#policies/items/rule-parts'
 import { type Need, subjectOf, workloadEnd } from '#policies/needs/need'
 import { accessChanges } from '#policies/plans/access-difference'
 import type { PodOwner } from '#policies/record/pod-owners'
@@ -108,7 +108,7 @@ function allowingPoliciesByPair(
 ): readonly (readonly CompiledPolicy[])[] {
   return allowingRulesByPair(view, need, direction)
     .filter((matched) => matched.length > 0)
-    .map((matched) => [...new Set(matched.map(({ policy }) => policy))])
+    .map((matched) => [...new Set(rulesThatCount(need, matched).map(({ policy }) => policy))])
 }
 
 /** Whether the files of a namespace that is closed already take no access away, so that its other items need not hold them up. */
