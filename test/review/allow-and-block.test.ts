@@ -41,7 +41,8 @@ describe('policy allow', () => {
   test('undoes a block', async () => {
     const shop = await closedSource()
     await shop.block('shop/api', 'pay/gateway:8443')
-    expect((await shop.allow('shop/api', 'pay/gateway:8443')).code).toBe(0)
+    // The server does not declare that port, and the only line that had it is gone.
+    expect((await shop.allow('shop/api', 'pay/gateway:8443')).code).toBe(3)
     expect([ofShop, ofPay].flatMap((file) => linesWithVerb(shop.read(file), 'deny'))).toEqual([])
     expect(await shop.works('shop/api', 'pay/gateway:8443')).toBe(true)
   })

@@ -108,7 +108,8 @@ describe.each([...meshes, ...overlays])('%s', (name, world) => {
     deletePolicies(path)
     if (before.listed) write('kustomization.yaml', 'resources:\n  - ../base\n')
     expect(state().own).toEqual({})
-    expect(await compile()).toMatchObject(succeeded)
+    // A stated line without a tunnel port does not show whether the mesh needs one.
+    expect(await compile()).toMatchObject({ ...succeeded, code: name === 'meshes/sidecar' ? 3 : 0 })
     expect(state()).toEqual(before)
   })
 })

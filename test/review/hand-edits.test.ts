@@ -247,13 +247,13 @@ describe('a denial', () => {
     expect([code, shop.files(), err]).toEqual([2, before, expect.stringMatching(/pay\/portolan-access.txt:\d+ denies/)])
   })
 
-  test('that a handwritten policy admits gets a warning', async () => {
+  test('that a handwritten policy admits is a conflict', async () => {
     const shop = await closedSource()
     await shop.block('shop/web', 'shop/db:5432')
     const spec = '{podSelector: {}, ingress: [{from: [{podSelector: {}}]}], egress: [{to: [{podSelector: {}}]}]}'
     const head = 'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: inside, namespace: shop}'
     shop.write('policies/shop/ours.yaml', `${head}\nspec: ${spec}\n`)
-    expect((await shop.compile()).out).toMatch(/Warning.*shop\/inside/s)
+    expect(await shop.compile()).toMatchObject({ code: 1, out: expect.stringMatching(/Cause.*shop\/inside/s) })
   })
 
   test('in a file above the namespaces conflicts with a line that admits it', async () => {

@@ -121,7 +121,7 @@ const situations: Readonly<Record<string, Situation>> = {
   'the root of a repository': { place: '.', code: 0, leftOut: 'far' },
   "Portolan's own directory": { place: 'portolan-policies', code: 0, leftOut: 'far' },
   'a mistyped namespace': { connection: ['shop/web', 'team-1x/api:8080'], code: 2, leftOut: 'far' },
-  'a port that no line has': { connection: ['shop/web', 'pay/api:81'], code: 0, leftOut: 'far' },
+  'a port that no line has': { connection: ['shop/web', 'pay/api:81'], code: 3, leftOut: 'far' },
   'a guarantee that forbids it': { lines: atRoot('never shop/* -> pay/*'), code: 2, leftOut: 'far' },
   'a guarantee in another directory': { lines: { [decisions]: ['never s*/* -> p*/*'] }, code: 2, leftOut: 'others' },
   'a guarantee that another namespace carries': { lines: atRoot('never * -> far/db'), code: 0, leftOut: 'others' },
@@ -132,7 +132,7 @@ const situations: Readonly<Record<string, Situation>> = {
   },
   'a denial in another directory': {
     lines: { [access]: ['deny shop/web -> pay/api:8080', ...ofEnds] },
-    code: 0,
+    code: 2,
     leftOut: 'others',
   },
   'a denial and a group inside another namespace': {

@@ -23,6 +23,7 @@ It also answers a connection that waits, and lifts a denial of that connection.
 To undo it, run policy block. Or delete the line from the access file of each
 end's namespace, and run policy compile.
 With status 1, the line is stored, but a policy still denies the connection.
+With status 3, only the cluster's objects can show that it works.
 
 Examples:
   portolan policy allow shop/api shop/db:5432 policies --reason orders
@@ -35,6 +36,7 @@ Without a port, it blocks every port. It also answers a connection that waits.
 To undo it, run policy allow with the port. To drop a denial of every port,
 delete its line, and run policy compile.
 With status 1, the denial is stored, but the connection still works.
+With status 3, only the cluster's objects can show that it fails.
 
 Examples:
   portolan policy block shop/web shop/db policies
@@ -51,8 +53,8 @@ A connection between two namespaces has a line in the file of each.
 A line that starts with wait allows its connection until its owner answers.
 To answer, change that word to allow or deny. To ask again, change it back.
 A new workload needs its workload line, unless DIR or --from has its manifest.
-With status 1, the lines disagree with each other or with a guarantee, or
---check has found outdated policies.
+With status 1, the lines, the policies and the guarantees contradict each other,
+or --check has found outdated policies. With status 3, a line is unchecked.
 
 Examples:
   portolan policy compile policies

@@ -73,12 +73,9 @@ async function runPrint(io: Io, directory: string, flags: PrintFlags): Promise<E
     io.err(`note: the policies of ${escapeControlCharacters(joinWithLimit(leftOut, 5))} are not printed\n`)
   rejectEmpty(directory, policies, wanted)
 
-  const { findUncompiled } = await import('./find-uncompiled')
-  const uncompiled = findUncompiled(entry, wanted, directory)
-  if (uncompiled !== undefined) {
-    io.err(uncompiled)
-    return 1
-  }
+  const { passesCheck } = await import('./check-directory')
+  const checked = { entry, directory, namespaces: wanted, refusal: 'nothing was printed' }
+  if (!(await passesCheck(io, checked, { charts, download, values, ...clusterFlags }))) return 1
 
   const denies = defaultDeniesAmong(policies)
   if (trial !== undefined)

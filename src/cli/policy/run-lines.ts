@@ -91,7 +91,7 @@ export async function runLines(
       ? printData({ ...report, [isCheck ? 'outdated' : 'written']: paths }, flags.output)
       : writeTerminal(layOutLines(report, layout), terminalStyle(io)),
   )
-  return report.status === 'ready' ? 0 : 1
+  return ({ ready: 0, 'not-ready': 1, unknown: 3 } as const)[report.status]
 }
 
 type OpenedLines = { readonly store: PolicyStore; readonly workspace: Workspace }

@@ -4,6 +4,11 @@ import { distinctValues } from '#base/distinct-values'
 import { accessIn } from '#policies/access/access'
 import { isNamedByPerson } from '#policies/access/access-line'
 import { within } from '#policies/access/beyond'
+import { linesLeftOpenIn } from '#policies/check/check-denials'
+import { undefinedLinesOf } from '#policies/check/check-rules'
+import { conflictsOfEnds } from '#policies/check/compare-ends'
+import { compareSource, describeDifferences, lineOfRule } from '#policies/check/compare-source'
+import type { LineLeftOpen, RuleChanges } from '#policies/check/verdict'
 import type { PlacedAccess } from '#policies/compile/compiled-rule'
 import { keyOfPlaced } from '#policies/compile/compiled-rule'
 import { withPlainArrows } from '#policies/patterns/typed-text'
@@ -11,14 +16,7 @@ import type { LineComparison } from '#policies/reconcile/compare-lines'
 import { compareLines, hasRuleDifferences } from '#policies/reconcile/compare-lines'
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { sharedFilesOf } from '#policies/reconcile/settle-lines'
-import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
-import type { LineLeftOpen } from '#policies/source/check-denials'
-import { linesLeftOpenIn } from '#policies/source/check-denials'
-import { conflictsOfEnds } from '#policies/source/compare-ends'
-import { compareSource, describeDifferences, lineOfRule } from '#policies/source/compare-source'
-import { undefinedWordsOf } from '#policies/source/define-words'
-import type { LinesReport } from '#policies/source/lines-report'
-import { inheritedFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { inheritedFilesOf } from '#policies/store/decision-store'
 import type { NamespaceLines } from '#policies/store/permits'
 import { keyOfPermit } from '#policies/store/permits'
 import { workloadsOfStore } from '#policies/store/relate-ends'
@@ -26,7 +24,7 @@ import { accessFileOf, storeOf } from '#policies/store/workspace'
 import type { ChangeSide } from './side'
 
 /** What `policy compile` would change in one namespace. */
-export type LineDisagreement = Pick<LinesReport, 'opened' | 'closed' | 'defaultDenies'> & {
+export type LineDisagreement = RuleChanges & {
   readonly namespace: string
   /** The typed lines with a workload that no file defines. */
   readonly undefinedLines: readonly string[]
@@ -117,15 +115,6 @@ function oneEndedLinesOf({ workspace }: ChangeSide, old: NamespaceLines, next: N
 
 function keysOfDifferences({ missing, unclosed, stale, unlisted }: LineComparison): readonly string[] {
   return [...[...missing, ...stale.map(({ rule }) => rule), ...unlisted].map((rule) => keyOfPlaced(rule)), ...unclosed]
-}
-
-function undefinedLinesOf({ file, line }: CompiledNamespace): readonly string[] {
-  const { rows, context } = parseAccessOf(file)
-  // Namespaces can share a file, and its first one reports it.
-  if ([...context.namespaces.keys()][0] !== line.name) return []
-  return rows
-    .filter((row) => row.row.verb !== 'deny' && undefinedWordsOf(context, row).length > 0)
-    .map(({ text }) => text)
 }
 
 /** A denial spares a line that a person names inside it, so that line lifts a part of the denial. */

@@ -1,23 +1,19 @@
 /** `policy allow`: states a pattern at each end, unless a line has that connection already. */
 
-import { distinctValues } from '#base/distinct-values'
-import { isGlob, matchesGlob } from '#base/glob'
+import { matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { accessIn, directions, podsIn, subjectSideOf } from '#policies/access/access'
+import { accessIn, directions, subjectSideOf } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
 import { accessSides, deniesSet } from '#policies/access/access-line'
-import type { EditablePolicy } from '#policies/access/access-of'
-import { subjectOfPolicy } from '#policies/access/access-of'
 import { printAccessEnds } from '#policies/access/access-text'
 import { containsPorts, within } from '#policies/access/beyond'
-import { cutsOfPattern } from '#policies/assessment/stated-cuts'
+import type { ConnectionConflict } from '#policies/check/verdict'
 import { compile } from '#policies/compile/compile'
 import type { Pattern } from '#policies/patterns/pattern'
-import { isPods, printPattern } from '#policies/patterns/pattern'
+import { isPods } from '#policies/patterns/pattern'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
-import { compiledNamespaceOf, isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
 import { removeStatedLines } from '#policies/store/access-file'
 import { parseAccessOf } from '#policies/store/decision-store'
 import { decisionsFile } from '#policies/store/decisions'
@@ -28,14 +24,13 @@ import { fieldsOf, rowOfPattern, rowPortsOfPattern } from '#policies/store/lines
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
 import { namespaceOfPermit, withChangedFacts, withFacts, withFurtherPermits } from '#policies/store/permits'
-import { contextOfStore, relateToPattern } from '#policies/store/relate-ends'
+import { contextOfStore } from '#policies/store/relate-ends'
 import { connectionsOfTitle, titleOfPatternEnd, titleOfSide } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { policiesInFiles, storeOf, withStoredFiles } from '#policies/store/workspace'
-import { checkStatedLine, conflictsOfGuarantees, rejectContradictions, typedConnectionOf } from './check-new-lines'
-import type { ConnectionConflict, LineWarning } from './lines-report'
+import { storeOf, withStoredFiles } from '#policies/store/workspace'
+import { conflictsOfGuarantees, furtherPermitsOf, rejectContradictions } from './check-new-lines'
+import type { LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
-import { assessmentOf, knowsEnds } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
 import { filesOfNamespaces, withRow, writeOfChange } from './type-row'
 import { convertedNamespaceOf, writeLines } from './write-lines'
@@ -62,11 +57,9 @@ export function allowLines(
     })),
   )
   const typed = withRow(cleared, lacking, rowOfPattern('allow', pattern, fieldsOf({ reason })), setting)
-  const checked =
-    lacking.length === 0
-      ? { permits: [], warnings: [] }
-      : checkStatedLine(typed, { ...stated, places: [stated.text] }, lacking, setting)
-  const further = groupBy(checked.permits, (permit) => namespaceOfPermit(permit))
+  const needed =
+    lacking.length === 0 ? [] : furtherPermitsOf(typed, { ...stated, places: [stated.text] }, lacking, setting)
+  const further = groupBy(needed, (permit) => namespaceOfPermit(permit))
   const isLifted = liftingTest(typed, pattern)
   const decide = (facts: LineFacts): Partial<LineFacts> | undefined => {
     if (!isOwn(facts) || facts.verb === 'deny') return undefined
@@ -104,14 +97,9 @@ export function allowLines(
     .filter((note) => deniesSet(note) && within(allowed, accessIn(note)).length > 0)
   return {
     workspace,
-    conflicts: conflictsOfAllowed(workspace, pattern, setting),
-    warnings: [
-      ...checked.warnings,
-      ...[...new Set(around.map(({ title = '' }) => title.replace(/:1-65535.*/, '')))].map(
-        (denial): LineWarning => ({ kind: 'inside-denial', denial }),
-      ),
-      ...unreadEndsOf(workspace, pattern),
-    ],
+    warnings: [...new Set(around.map(({ title = '' }) => title.replace(/:1-65535.*/, '')))].map(
+      (denial): LineWarning => ({ kind: 'inside-denial', denial }),
+    ),
   }
 }
 
@@ -165,57 +153,4 @@ function rejectGuarantees([conflict]: readonly ConnectionConflict[], { text }: S
   throw badRequest(
     `no file was changed, because the guarantee '${conflict.guarantee}' ${conflict.isCertain ? 'forbids' : 'may forbid'} ${conflict.connection.join(' -> ')}\n${advice}To make an exception, add this line beside that guarantee in ${decisionsFile}:\n  except ${text} | from="${conflict.guarantee}"`,
   )
-}
-
-/** Returns the ends that still deny the pattern. The objects decide if they were read, because they also show a policy that denies. */
-function conflictsOfAllowed(
-  workspace: Workspace,
-  pattern: Pattern,
-  setting: LinesSetting,
-): readonly ConnectionConflict[] {
-  const connection = typedConnectionOf(pattern)
-  const doubted = directions.filter((direction) => mayDeny(workspace, pattern, direction))
-  if (doubted.length === 0 && setting.objects === undefined) return []
-  const assessment = assessmentOf(setting, workspace)
-  const ends = knowsEnds(assessment, pattern)
-    ? cutsOfPattern(assessment, pattern)
-    : doubted.flatMap((direction) => {
-        const end = pattern[subjectSideOf({ direction })]
-        return isPods(end) ? { namespace: end.namespace, direction } : []
-      })
-  return distinctValues(
-    ends.map(
-      ({ namespace, direction }): ConnectionConflict => ({ kind: 'end-denies', connection, namespace, direction }),
-    ),
-  )
-}
-
-/** True if a policy can isolate an end that has got no rule. */
-function mayDeny(workspace: Workspace, pattern: Pattern, direction: Direction): boolean {
-  const side = subjectSideOf({ direction })
-  const end = pattern[side]
-  const context = contextOfStore(storeOf(workspace))
-  const namespaces = isPods(end) ? [...workspace.keys()].filter((name) => matchesGlob(end.namespace, name)) : []
-  return namespaces.some((namespace) => {
-    const { line, lines } = compiledNamespaceOf(workspace, namespace) ?? {}
-    const hasRule =
-      (line && deniesByDefault(line, direction)) ||
-      lines?.permits.some((permit) => permit.direction === direction && permit.facts.title === printPattern(pattern))
-    const selects = (policy: EditablePolicy): boolean =>
-      relateToPattern(context, subjectOfPolicy(policy) ?? podsIn(namespace), end, side) !== 'apart'
-    return (
-      !hasRule &&
-      policiesInFiles(workspace, namespace).some(
-        (policy) => isolatedDirectionsOf(policy).includes(direction) && selects(policy),
-      )
-    )
-  })
-}
-
-function unreadEndsOf(workspace: Workspace, pattern: Pattern): readonly LineWarning[] {
-  return directions.flatMap((direction) => {
-    const end = pattern[subjectSideOf({ direction })]
-    const isUnread = isPods(end) && !isGlob(end.namespace) && policiesInFiles(workspace, end.namespace).length === 0
-    return isUnread ? { kind: 'end-unread', namespace: end.namespace, direction } : []
-  })
 }

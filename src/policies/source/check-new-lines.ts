@@ -2,26 +2,24 @@
 
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
-import { meshOf } from '#network/istio/enrollment'
 import type { Access } from '#policies/access/access'
 import { accessIn } from '#policies/access/access'
-import type { AccessLine } from '#policies/access/access-line'
 import { accessSides, deniesSet } from '#policies/access/access-line'
-import { containsEnd, containsPorts, isSameEnd, isStrictlyWithin } from '#policies/access/beyond'
+import { containsEnd, isStrictlyWithin } from '#policies/access/beyond'
 import { sharesPorts } from '#policies/access/overlap'
-import { showsPlatform } from '#policies/assessment/cluster-platform'
 import { findAddedViolation } from '#policies/assessment/judge-guarantees'
+import { uncheckedOf } from '#policies/check/check-allowed'
+import { denialsOf, leaksOfDenial } from '#policies/check/check-denials'
+import type { LineViolation } from '#policies/check/find-violations'
+import { findViolations } from '#policies/check/find-violations'
+import { knowsEnds } from '#policies/check/known-ends'
+import type { ConnectionConflict } from '#policies/check/verdict'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
-import type { Pattern } from '#policies/patterns/pattern'
-import { isPods, printEnd, printPorts } from '#policies/patterns/pattern'
 import { whyUnwritable } from '#policies/plans/choose-patterns'
 import { permitsOfPattern } from '#policies/plans/write-pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { parseAccessOf } from '#policies/store/decision-store'
-import type { LineContext } from '#policies/store/lines/resolve-word'
-import { rowPortsOfPattern } from '#policies/store/lines/row'
-import { workloadsAt } from '#policies/store/lines/workload-line'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
@@ -29,90 +27,31 @@ import { contextOfStore, wordsOfAccess, workloadsOfStore } from '#policies/store
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
 import { rejectUnwritable } from './define-words'
-import type { LineViolation } from './find-violations'
-import { findViolations } from './find-violations'
-import type { ConnectionConflict, LineWarning, TypedConnection } from './lines-report'
 import type { LinesSetting } from './lines-setting'
-import { assessmentOf, knowsEnds } from './lines-setting'
+import { assessmentOf } from './lines-setting'
 import { convertedNamespaceOf } from './write-lines'
 
-export type CheckedLines = {
-  /** The further rules that the objects show to be needed, such as those for a mesh. */
-  readonly permits: readonly Permit[]
-  readonly warnings: readonly LineWarning[]
-}
-
-/** It reads objects only if no other line has the pattern's server and port, or if the platform needs more than the lines have. */
-export function checkStatedLine(
+/**
+ * Returns the further rules that the objects show to be needed, such as those for a mesh.
+ * It reads objects only if no other line has the pattern's server and port, or if the platform needs more than the lines have.
+ */
+export function furtherPermitsOf(
   workspace: Workspace,
   stated: StatedPattern,
   namespaces: readonly string[],
   setting: LinesSetting,
-): CheckedLines {
+): readonly Permit[] {
   const {
     pattern,
     places: [place = stated.text],
   } = stated
   const contexts = namespaces.map((namespace) => parseAccessOf(convertedNamespaceOf(workspace, namespace).file).context)
   for (const context of contexts) rejectUnwritable(context, pattern, place, undefined)
-  const subjects = doubtsOf(workspace, stated, contexts)
-  if (subjects.length === 0 && setting.objects === undefined) return { permits: [], warnings: [] }
+  if (setting.objects === undefined && uncheckedOf(workspace, pattern).length === 0) return []
   const assessment = assessmentOf(setting, workspace)
   for (const context of contexts) rejectUnwritable(context, pattern, place, assessment)
-  const isKnown = knowsEnds(assessment, pattern)
-  const isChecked = (subject: (typeof subjects)[number]): boolean => {
-    if (subject === 'port') return knowsEnds(assessment, { ...pattern, client: pattern.server })
-    // Manifests show neither the plugin nor which pods are enrolled.
-    return (
-      isKnown && (subject === 'mesh' ? meshOf(assessment.context.cluster) !== undefined : showsPlatform(assessment))
-    )
-  }
-  const canDraft = isKnown && whyUnwritable(assessment, pattern) === undefined
-  const permits = canDraft ? permitsOfPattern(assessment, stated, namespaces) : []
-  const connection = typedConnectionOf(pattern)
-  return {
-    permits,
-    warnings: subjects
-      .filter((subject) => !isChecked(subject))
-      .map((subject) => ({ kind: 'unchecked', subject, connection })),
-  }
-}
-
-export function typedConnectionOf({ client, server, ports }: Pattern): TypedConnection {
-  return [printEnd(client), ports === undefined ? printEnd(server) : `${printEnd(server)}:${printPorts(ports)}`]
-}
-
-function doubtsOf(
-  workspace: Workspace,
-  { id, pattern }: StatedPattern,
-  contexts: readonly LineContext[],
-): readonly ('port' | 'mesh' | 'service')[] {
-  const { server } = pattern
-  if (!isPods(server)) return []
-  const platforms = contexts.map(({ platform }) => platform)
-  const ports = pattern.ports === undefined ? [] : rowPortsOfPattern(pattern.ports).list
-  const selectors =
-    server.kind === 'workload'
-      ? workloadsAt(workloadsOfStore(storeOf(workspace)), server).flatMap((one) => one.selectors)
-      : []
-  const others = knownDecisions(workspace).access.lines.filter(
-    (line) =>
-      line.id !== id &&
-      line.by !== 'pattern' &&
-      line.servers.some((end) => selectors.some((own) => isSameEnd(own, end))),
-  )
-  const hasPorts = (lines: readonly AccessLine[]): boolean =>
-    containsPorts(
-      lines.flatMap((line) => line.ports),
-      ports,
-    )
-  const isPortKnown = server.kind !== 'workload' || pattern.ports?.ranges === 'any' || hasPorts(others)
-  const isServiceKnown = hasPorts(others.filter(({ direction, hasNoRule }) => direction !== 'ingress' && !hasNoRule))
-  return [
-    ...(isPortKnown ? [] : ['port' as const]),
-    ...(platforms.some(({ hasMesh }) => hasMesh) ? ['mesh' as const] : []),
-    ...(platforms.some(({ seesClusterIps }) => seesClusterIps) && !isServiceKnown ? ['service' as const] : []),
-  ]
+  const canDraft = knowsEnds(assessment, pattern) && whyUnwritable(assessment, pattern) === undefined
+  return canDraft ? permitsOfPattern(assessment, stated, namespaces) : []
 }
 
 /**
@@ -135,7 +74,7 @@ export function conflictsOfGuarantees(
   )
   const isRefuted = ({ guarantee, permit }: LineViolation): boolean => {
     const stated = decisions.patterns.find(({ id }) => id === permit.facts.id)
-    if (stated === undefined || before === after) return true
+    if (stated === undefined) return true
     const [old, next] = [assessmentOf(setting, before), assessmentOf(setting, after)]
     if (![stated, guarantee].every(({ pattern }) => knowsEnds(next, pattern))) return false
     return findAddedViolation(old, next, guarantee).kind === 'none'
@@ -173,5 +112,18 @@ export function rejectContradictions({ notes }: NamespaceLines, added: readonly 
       throw badRequest(
         `${permit.facts.place} would admit ${denial.title}, which ${denial.place} denies; allow less, or delete that denial`,
       )
+  }
+}
+
+/** Throws if the rules that the command adds would open a denial, which can stand in the file of the other end. */
+export function rejectOpenedDenials(before: Workspace, after: Workspace): void {
+  for (const denial of denialsOf(after)) {
+    const certain = leaksOfDenial(after, denial).filter(({ isCertain }) => isCertain)
+    const opening = certain.flatMap(({ rules }) => rules).find(({ line }) => line !== undefined)
+    // Without its policies, a denial is open at both ends, and no new rule is the cause.
+    if (opening === undefined || leaksOfDenial(before, denial).length > 0) continue
+    throw badRequest(
+      `no file was changed, because ${opening.line} would admit ${denial.title}, which ${denial.place} denies; allow less, or delete that denial`,
+    )
   }
 }

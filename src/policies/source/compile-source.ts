@@ -5,6 +5,17 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
 import { directions } from '#policies/access/access'
+import type { ComparedNamespace } from '#policies/check/compare-source'
+import {
+  compareNamespace,
+  compareSource,
+  describeDifferences,
+  isOfPattern,
+  lineOfRule,
+} from '#policies/check/compare-source'
+import { placeOfRule } from '#policies/check/find-leaks'
+import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
+import type { Pattern } from '#policies/patterns/pattern'
 import type { LineComparison } from '#policies/reconcile/compare-lines'
 import { hasRuleDifferences } from '#policies/reconcile/compare-lines'
 import { compiledRuleOf } from '#policies/reconcile/compile-files'
@@ -22,7 +33,6 @@ import { isPatternStated, knownDecisions } from '#policies/reconcile/settle-line
 import { firstWave, replaceWave, waveOf } from '#policies/reconcile/sync-wave'
 import type { ReconcileTarget } from '#policies/reconcile/target'
 import { policiesOfFolder } from '#policies/reconcile/target'
-import { compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { accessPathOf } from '#policies/store/decisions'
 import { printRemoval } from '#policies/store/decisions-text'
 import { namespaceOfPermit, withFacts, withFurtherPermits } from '#policies/store/permits'
@@ -30,27 +40,23 @@ import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import { connectionsOfTitle } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
-import { judgeDenials, rejectOpenedDenials } from './check-denials'
-import { checkStatedLine, conflictsOfGuarantees, rejectContradictions } from './check-new-lines'
-import { conflictsOfEnds } from './compare-ends'
-import type { ComparedNamespace } from './compare-source'
-import { compareNamespace, compareSource, describeDifferences, isOfPattern, lineOfRule } from './compare-source'
-import { conflictsOfWorkloads, warningsOfWorkloads } from './compare-workloads'
+import { conflictsOfGuarantees, furtherPermitsOf, rejectContradictions, rejectOpenedDenials } from './check-new-lines'
 import { conversionWarnings, convertNamespaces, olderNamespacesAmong, rejectEarlierEdits } from './convert-files'
-import { defineWords } from './define-words'
-import { placeOfRule } from './judge-denial'
-import type { LinesOutcome, LinesReport, LineWarning } from './lines-report'
-import { emptyReport } from './lines-report'
+import { defineWords, warningsOfWorkloads } from './define-words'
+import type { LinesOutcome, LineWarning } from './lines-report'
+import { emptyReport, reportOf } from './lines-report'
 import type { LinesSetting } from './lines-setting'
+import { verdictOf } from './lines-setting'
 import type { NamespaceWrite } from './write-lines'
 import { withCurrentCopies, writeLines } from './write-lines'
 
 /** It throws a `QueryError` for a bad line, and for a rule of which it cannot tell whether a person has added it. */
 export function compileSource(given: Workspace, setting: LinesSetting): LinesOutcome {
+  rejectBrokenFiles(given, [...given.keys()])
   const older = olderNamespacesAmong(given, given.keys())
   rejectEarlierEdits(given, older, setting)
   const defined = defineWords(convertNamespaces(given, older, setting), ({ place }) => place, setting)
-  const { compared, warnings } = withPlatformRules(defined, compareSource(defined, setting.today), setting)
+  const { compared, patterns } = withPlatformRules(defined, compareSource(defined, setting.today), setting)
   for (const one of compared) rejectReopened(one)
   rejectUnlisted(defined, compared, setting)
   for (const { lines, comparison } of compared) rejectContradictions(lines, comparison.missing)
@@ -65,36 +71,22 @@ export function compileSource(given: Workspace, setting: LinesSetting): LinesOut
   if (refused.length > 0)
     return { report: { ...emptyReport, status: 'not-ready', conflicts: refused }, edited: editedSince(given, given) }
   rejectOpenedDenials(defined, workspace)
-  const permits = compiledNamespacesOf(workspace).flatMap(({ lines }) => lines.permits)
-  const ofDenials = judgeDenials(workspace)
-  const conflicts = [
-    ...conflictsOfGuarantees(workspace, workspace, permits, setting),
-    ...conflictsOfWorkloads(workspace),
-    ...conflictsOfEnds(workspace, permits),
-    ...ofDenials.conflicts,
+  const verdict = verdictOf(setting, workspace, { kind: 'directory', added: patterns })
+  const warnings = [
+    ...warningsOfWorkloads(workspace, setting),
+    ...inexpressibleWarnings(defined, compared),
+    ...conversionWarnings(given, workspace),
   ]
-  const report: LinesReport = {
-    ...emptyReport,
-    ...describeDifferences(defined, compared),
-    status: conflicts.length === 0 ? 'ready' : 'not-ready',
-    conflicts,
-    warnings: [
-      ...warnings,
-      ...ofDenials.warnings,
-      ...warningsOfWorkloads(workspace, setting),
-      ...inexpressibleWarnings(defined, compared),
-      ...conversionWarnings(given, workspace),
-    ],
-  }
+  const report = { ...reportOf(verdict, warnings), ...describeDifferences(defined, compared) }
   return { report, edited: editedSince(given, workspace) }
 }
 
-/** Checks each typed pattern, and adds the rules that the platform needs for it. */
+/** Adds the rules that the platform needs for the typed patterns, which it also returns. */
 function withPlatformRules(
   workspace: Workspace,
   compared: readonly ComparedNamespace[],
   setting: LinesSetting,
-): { readonly compared: readonly ComparedNamespace[]; readonly warnings: readonly LineWarning[] } {
+): { readonly compared: readonly ComparedNamespace[]; readonly patterns: readonly Pattern[] } {
   const lacking = compared.flatMap(({ line, comparison }) =>
     comparison.missing
       .flatMap(({ permits }) => permits)
@@ -105,13 +97,11 @@ function withPlatformRules(
     const stated = knownDecisions(workspace).patterns.find((one) => one.id === id)
     if (stated === undefined) return []
     const namespaces = [...new Set(same.map(({ namespace }) => namespace))]
-    const { permits, warnings } = checkStatedLine(
-      workspace,
-      { ...stated, places: [facts.place ?? ''] },
-      namespaces,
-      setting,
-    )
-    return { warnings, permits: withFacts(permits, (own) => ({ ...own, date: facts.date, place: facts.place })) }
+    const permits = furtherPermitsOf(workspace, { ...stated, places: [facts.place ?? ''] }, namespaces, setting)
+    return {
+      pattern: stated.pattern,
+      permits: withFacts(permits, (own) => ({ ...own, date: facts.date, place: facts.place })),
+    }
   })
   const further = groupBy(
     checked.flatMap(({ permits }) => permits),
@@ -124,7 +114,7 @@ function withPlatformRules(
         ? one
         : compareNamespace(one, withFurtherPermits(one.lines, permits), one.storedLines)
     }),
-    warnings: checked.flatMap(({ warnings }) => warnings),
+    patterns: checked.map(({ pattern }) => pattern),
   }
 }
 

@@ -5,6 +5,8 @@ import { isGlob } from '#base/glob'
 import { badRequest } from '#diagnosis/context/query-error'
 import { canHaveName } from '#objects/model/name-policy'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { undefinedWordsOf } from '#policies/check/check-rules'
+import { differenceOf } from '#policies/check/compare-workloads'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods } from '#policies/patterns/pattern'
 import { addressesOfCluster, workloadFinderOf } from '#policies/plans/describe-cluster'
@@ -16,18 +18,18 @@ import type { StoredRow } from '#policies/store/access-file'
 import { accessFormat } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { accessPathOf } from '#policies/store/decisions'
 import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { EndWord } from '#policies/store/lines/end-word'
-import { unresolvedWordsOf } from '#policies/store/lines/expand-row'
 import { maxListedPorts } from '#policies/store/lines/expand-stated'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import type { LineContext } from '#policies/store/lines/resolve-word'
-import { isStatedRow } from '#policies/store/lines/row'
 import type { WorkloadTable } from '#policies/store/lines/workload-line'
 import type { MoveSetting } from '#policies/store/move-decisions'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { storeOf, withStoredFiles } from '#policies/store/workspace'
+import { accessFileOf, storeOf, withStoredFiles } from '#policies/store/workspace'
+import type { LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { assessmentOf } from './lines-setting'
 
@@ -51,12 +53,15 @@ export function defineWords(
   return withStoredFiles(workspace, files)
 }
 
-export function undefinedWordsOf(context: LineContext, { row }: StoredRow): readonly EndWord[] {
-  if (isStatedRow(row) && row.fields.get('only') === 'none') return []
-  // The addresses of the nodes are a matter of each directory with rules.
-  return unresolvedWordsOf(context, row).filter(
-    ({ pattern }) => context.namespaces.size > 0 || (pattern !== undefined && isPods(pattern)),
-  )
+/** Returns the workloads whose own directory has other labels than the objects. */
+export function warningsOfWorkloads(workspace: Workspace, setting: LinesSetting): readonly LineWarning[] {
+  if (setting.objects === undefined) return []
+  const findWorkloads = workloadFinderOf(assessmentOf(setting, workspace))
+  return [...workloadsOfStore(storeOf(workspace)).values()].flat().flatMap((line) => {
+    const present = findWorkloads(line.namespace, line.name).find(({ kind }) => kind === line.kind)
+    const file = accessFileOf(workspace, line.namespace)
+    return present === undefined || file === undefined ? [] : differenceOf(line, present, accessPathOf(file.path))
+  })
 }
 
 function withDefinitions(

@@ -1,13 +1,10 @@
 /** What a command on the lines gets from its caller. Objects are read only if the files do not decide it. */
 
-import { isGlob } from '#base/glob'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { hasOwnPolicies } from '#policies/assessment/namespace-view'
-import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
-import { podEndsOf } from '#policies/patterns/pattern'
-import { ownersOfEnd } from '#policies/patterns/pattern-scope'
+import { checkFiles } from '#policies/check/check-files'
+import type { FilesClaim, FilesVerdict, TypedConnection } from '#policies/check/verdict'
 import type { Workspace } from '#policies/store/workspace'
-import type { TypedConnection } from './lines-report'
 
 export type LinesSetting = {
   /** The UTC date. */
@@ -33,7 +30,11 @@ export class ObjectsNeeded extends Error {
 }
 
 /** Returns the assessment of the files among the objects. It throws `ObjectsNeeded` until the caller has read those. */
-export function assessmentOf({ objects }: LinesSetting, workspace: Workspace, isRequired = false): ClusterAssessment {
+export function assessmentOf(
+  { objects }: Pick<LinesSetting, 'objects'>,
+  workspace: Workspace,
+  isRequired = false,
+): ClusterAssessment {
   if (objects === undefined) throw new ObjectsNeeded(isRequired)
   return objects.assess(
     workspace,
@@ -41,13 +42,8 @@ export function assessmentOf({ objects }: LinesSetting, workspace: Workspace, is
   )
 }
 
-/** True if the objects have each workload that a pattern names, so that they can decide it. */
-export function knowsEnds({ inventory }: ClusterAssessment, pattern: Pattern): boolean {
-  const hasPods = (end: PodsEnd): boolean =>
-    end.kind === 'workload'
-      ? ownersOfEnd(inventory, end).length > 0
-      : isGlob(end.namespace)
-        ? inventory.byKey.size > 0
-        : inventory.byLabel.has(end.namespace)
-  return podEndsOf(pattern).every(hasPods)
+/** Returns the verdict of the check. It throws `ObjectsNeeded` if objects that the caller has not read could improve it. */
+export function verdictOf(setting: LinesSetting, workspace: Workspace, claim: FilesClaim): FilesVerdict {
+  const ofFiles = setting.objects === undefined ? checkFiles(workspace, claim) : undefined
+  return ofFiles?.status === 'ready' ? ofFiles : checkFiles(workspace, claim, assessmentOf(setting, workspace))
 }

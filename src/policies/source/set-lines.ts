@@ -3,9 +3,9 @@
 import { didYouMean } from '#base/closest-name'
 import { matchesGlob } from '#base/glob'
 import { badRequest } from '#diagnosis/context/query-error'
+import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
 import type { Pattern } from '#policies/patterns/pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
-import { hasRuleDifferences } from '#policies/reconcile/compare-lines'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
@@ -14,12 +14,12 @@ import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { isConverted, policiesInFiles, storeOf } from '#policies/store/workspace'
 import { allowLines } from './allow-lines'
-import { compareSource } from './compare-source'
-import { warningsOfWorkloads } from './compare-workloads'
 import { conversionWarnings, convertNamespaces, olderNamespacesAmong } from './convert-files'
-import type { LinesOutcome, LinesReport, LineWarning } from './lines-report'
-import { emptyReport } from './lines-report'
+import { warningsOfWorkloads } from './define-words'
+import type { LinesOutcome, LinesReport } from './lines-report'
+import { reportOf } from './lines-report'
 import type { LinesSetting } from './lines-setting'
+import { verdictOf } from './lines-setting'
 import type { LinesChoice } from './type-row'
 import { withdrawLines } from './withdraw-lines'
 import { withCurrentCopies } from './write-lines'
@@ -28,6 +28,7 @@ import { withCurrentCopies } from './write-lines'
 export function setLines(given: Workspace, choice: LinesChoice, setting: LinesSetting): LinesOutcome {
   const { verb, pattern } = choice
   const ends = endNamespacesOf(given, pattern)
+  rejectBrokenFiles(given, ends)
   const converted = convertNamespaces(given, namespacesToConvert(given, ends, choice), setting)
   const namespaces = ends.filter((namespace) => isConverted(converted, namespace))
   if (namespaces.length === 0) throw noNamespaceError(converted, pattern)
@@ -36,22 +37,13 @@ export function setLines(given: Workspace, choice: LinesChoice, setting: LinesSe
       ? allowLines(converted, choice, namespaces, setting)
       : withdrawLines(converted, choice, namespaces, setting)
   const workspace = withCurrentCopies(change.workspace, namespaces)
-  const compared = compareSource(workspace, setting.today, namespaces)
-  const disagreeing = compared.filter(
-    ({ comparison }) => hasRuleDifferences(comparison) || comparison.unlisted.length > 0,
-  )
-  const report: LinesReport = {
-    ...emptyReport,
-    ...changedLinesOf(converted, workspace),
-    status: change.conflicts.length === 0 ? 'ready' : 'not-ready',
-    conflicts: change.conflicts,
-    warnings: [
-      ...change.warnings,
-      ...warningsOfWorkloads(workspace, setting),
-      ...disagreeing.map(({ line }): LineWarning => ({ kind: 'other-lines', namespace: line.name })),
-      ...conversionWarnings(given, workspace),
-    ],
-  }
+  const verdict = verdictOf(setting, workspace, { kind: verb === 'allow' ? 'allowed' : 'blocked', pattern })
+  const warnings = [
+    ...change.warnings,
+    ...warningsOfWorkloads(workspace, setting),
+    ...conversionWarnings(given, workspace),
+  ]
+  const report = { ...reportOf(verdict, warnings), ...changedLinesOf(converted, workspace) }
   return { report, edited: editedSince(given, workspace) }
 }
 

@@ -20,7 +20,7 @@ import type { NamespaceWrite } from './write-lines'
 import { convertedNamespaceOf } from './write-lines'
 
 /** What `policy allow` or `policy block` has done to the files. */
-export type LinesEdit = Pick<LinesReport, 'conflicts' | 'warnings'> & { readonly workspace: Workspace }
+export type LinesEdit = Pick<LinesReport, 'warnings'> & { readonly workspace: Workspace }
 
 /** Returns the files of these namespaces with the row, and with the `workload` lines that it needs. */
 export function withRow(

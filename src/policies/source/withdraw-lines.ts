@@ -1,6 +1,5 @@
 /** `policy block`: stores a denial at each end, and removes the lines and the rules inside it. */
 
-import { distinctValues } from '#base/distinct-values'
 import { printRef } from '#base/finding'
 import { isGlob, matchesGlob } from '#base/glob'
 import { badRequest } from '#diagnosis/context/query-error'
@@ -31,8 +30,6 @@ import { contextOfStore, isWithinByNames } from '#policies/store/relate-ends'
 import { connectionsOfTitle, parseTitledEnd, titleOfPatternEnd, titleOfSide } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf, withStoredFiles } from '#policies/store/workspace'
-import { typedConnectionOf } from './check-new-lines'
-import { conflictsOfDenial, withoutRefuted } from './judge-denial'
 import type { LinesSetting } from './lines-setting'
 import { assessmentOf } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
@@ -109,12 +106,7 @@ export function withdrawLines(
     ),
   )
   const workspace = editDecisions(withoutExceptions(written, namespaces, inside), removals).workspace
-  const conflicts = distinctValues(
-    denials
-      .flatMap((denial) => conflictsOfDenial(workspace, denial))
-      .map((conflict) => ({ ...conflict, connection: typedConnectionOf(pattern) })),
-  )
-  return { workspace, conflicts: withoutRefuted(workspace, conflicts, setting), warnings: [] }
+  return { workspace, warnings: [] }
 }
 
 /** A rule can have other ends than its connection, such as the addresses of a name. */

@@ -19,7 +19,7 @@ import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
-import type { LinesReport } from './lines-report'
+import type { RuleChanges } from './verdict'
 
 export type ComparedNamespace = CompiledNamespace & {
   readonly storedLines: NamespaceLines
@@ -51,10 +51,7 @@ export function compareNamespace(
   }
 }
 
-export function describeDifferences(
-  workspace: Workspace,
-  compared: readonly ComparedNamespace[],
-): Pick<LinesReport, 'opened' | 'closed' | 'defaultDenies'> {
+export function describeDifferences(workspace: Workspace, compared: readonly ComparedNamespace[]): RuleChanges {
   const table = workloadsOfStore(storeOf(workspace))
   const titleOf = (rule: Access): string => wordsOfAccess(table, rule).join(' → ')
   const isCall = ({ facts }: Permit): boolean => facts.by !== 'platform' && facts.lookups === undefined

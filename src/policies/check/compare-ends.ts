@@ -19,8 +19,8 @@ import { namespaceOfPermit } from '#policies/store/permits'
 import { relateEnds, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
-import { isolates } from './judge-denial'
-import type { ConnectionConflict } from './lines-report'
+import { isolates } from './find-leaks'
+import type { ConnectionConflict } from './verdict'
 
 /** A line or a rule at one end, and the namespace whose policies deny that connection at the other. */
 export type DenyingEnd = { readonly access: Access; readonly namespace: string; readonly direction: Direction }

@@ -1,7 +1,8 @@
 /** Tests lines against the guarantees by their selectors. It needs no pod, so it can be uncertain. */
 
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
-import type { AccessPort } from '#policies/access/access'
+import type { Access, AccessPort } from '#policies/access/access'
+import { allPorts } from '#policies/access/access'
 import { accessSides } from '#policies/access/access-line'
 import type { Pattern } from '#policies/patterns/pattern'
 import { everyPort, intersectPorts, portProtocols, portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
@@ -14,18 +15,17 @@ import type { Permit } from '#policies/store/permits'
 import type { EndRelation } from '#policies/store/relate-ends'
 import { farthestRelation, isEndWithinByNames, isWithinByNames, relateToPattern } from '#policies/store/relate-ends'
 
+export type ExceptedGuarantee = { readonly guarantee: StatedPattern; readonly exceptions: readonly StatedPattern[] }
+
 export type LineViolation = { readonly permit: Permit; readonly guarantee: StatedPattern; readonly isCertain: boolean }
 
 /** Returns the first guarantee that each permit violates. A certain violation comes before a possible one. */
 export function findViolations(
   context: LineContext,
-  { patterns }: Decisions,
+  decisions: Decisions,
   permits: readonly Permit[],
 ): readonly LineViolation[] {
-  const isWithin: PatternTest = (inner, outer) => isWithinByNames(context, inner, outer)
-  const guarantees = patterns
-    .filter(({ verb }) => verb === 'deny')
-    .map((guarantee) => ({ guarantee, exceptions: exceptionsAmong(patterns, guarantee, isWithin) }))
+  const guarantees = guaranteesOf(context, decisions)
   // Cluster DNS is part of a pattern only if the pattern names it.
   const calls = permits.filter(({ facts }) => facts.by !== 'platform' && facts.lookups === undefined)
   return calls.flatMap((permit) => {
@@ -39,24 +39,32 @@ export function findViolations(
   })
 }
 
-function relateToGuarantee(
+export function guaranteesOf(context: LineContext, { patterns }: Decisions): readonly ExceptedGuarantee[] {
+  const isWithin: PatternTest = (inner, outer) => isWithinByNames(context, inner, outer)
+  return patterns
+    .filter(({ verb }) => verb === 'deny')
+    .map((guarantee) => ({ guarantee, exceptions: exceptionsAmong(patterns, guarantee, isWithin) }))
+}
+
+/** `access` has one port. */
+export function relateToGuarantee(
   context: LineContext,
-  permit: Permit,
+  access: Access,
   guarantee: Pattern,
   exceptions: readonly StatedPattern[],
 ): EndRelation {
-  const [port] = permit.ports
+  const [port = allPorts] = access.ports
   const shared = intersectPorts(rangesOfPort(port), portsOfPattern(guarantee))
   if (shared.size === 0) return 'apart'
   const relation = farthestRelation(
-    accessSides.map((side) => relateToPattern(context, permit[side], guarantee[side], side)),
+    accessSides.map((side) => relateToPattern(context, access[side], guarantee[side], side)),
   )
   if (relation === 'apart') return relation
   // An exception must have the part that the line and the guarantee have in common.
   const hasCommonEnds = ({ pattern }: StatedPattern): boolean =>
     accessSides.every(
       (side) =>
-        relateToPattern(context, permit[side], pattern[side], side) === 'inside' ||
+        relateToPattern(context, access[side], pattern[side], side) === 'inside' ||
         isEndWithinByNames(context, guarantee[side], pattern[side], side),
     )
   const left = exceptions
@@ -66,7 +74,7 @@ function relateToGuarantee(
   const mayBeExcepted = exceptions.some(
     ({ pattern }) =>
       accessSides.every((side) =>
-        ['inside', 'may-overlap'].includes(relateToPattern(context, permit[side], pattern[side], side)),
+        ['inside', 'may-overlap'].includes(relateToPattern(context, access[side], pattern[side], side)),
       ) && subtractPorts(left, portsOfPattern(pattern)).size === 0,
   )
   return mayBeExcepted || port.kind === 'named' ? 'may-overlap' : relation

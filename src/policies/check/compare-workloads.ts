@@ -2,7 +2,6 @@
 
 import { distinctValues } from '#base/distinct-values'
 import { endsMayOverlap } from '#policies/access/overlap'
-import { workloadFinderOf } from '#policies/plans/describe-cluster'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import { accessPathOf } from '#policies/store/decisions'
 import { workloadEndsOf } from '#policies/store/lines/row'
@@ -10,16 +9,15 @@ import type { WorkloadLine } from '#policies/store/lines/workload-line'
 import { printWorkloadLines, workloadsAt } from '#policies/store/lines/workload-line'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { accessFileOf, storeOf } from '#policies/store/workspace'
-import type { LabelsDiffer, LineConflict, LineWarning } from './lines-report'
-import type { LinesSetting } from './lines-setting'
-import { assessmentOf } from './lines-setting'
+import { storeOf } from '#policies/store/workspace'
+import type { LabelsDiffer } from './verdict'
 
 /** Returns the lines that lack a selector which the workload's own directory has. Their rules then miss its pods. */
-export function conflictsOfWorkloads(workspace: Workspace): readonly LineConflict[] {
+export function conflictsOfWorkloads(workspace: Workspace, namespaces: readonly string[]): readonly LabelsDiffer[] {
   const table = workloadsOfStore(storeOf(workspace))
   return ownFilesOf(storeOf(workspace)).flatMap((file) => {
     const { context, rows } = parseAccessOf(file)
+    if (context.namespaces.size > 0 && !namespaces.some((name) => context.namespaces.has(name))) return []
     const allowed = rows.filter(({ row }) => row.verb !== 'deny').flatMap(({ row }) => workloadEndsOf(row))
     return distinctValues(allowed.flatMap((end) => workloadsAt(context.workloads, end))).flatMap((line) => {
       const home = table.get(`${line.namespace}/${line.name}`)?.find(({ kind }) => kind === line.kind)
@@ -28,18 +26,7 @@ export function conflictsOfWorkloads(workspace: Workspace): readonly LineConflic
   })
 }
 
-/** Returns the workloads whose own directory has other labels than the objects. */
-export function warningsOfWorkloads(workspace: Workspace, setting: LinesSetting): readonly LineWarning[] {
-  if (setting.objects === undefined) return []
-  const findWorkloads = workloadFinderOf(assessmentOf(setting, workspace))
-  return [...workloadsOfStore(storeOf(workspace)).values()].flat().flatMap((line) => {
-    const present = findWorkloads(line.namespace, line.name).find(({ kind }) => kind === line.kind)
-    const file = accessFileOf(workspace, line.namespace)
-    return present === undefined || file === undefined ? [] : differenceOf(line, present, accessPathOf(file.path))
-  })
-}
-
-function differenceOf(line: WorkloadLine, wanted: WorkloadLine, path: string): readonly LabelsDiffer[] {
+export function differenceOf(line: WorkloadLine, wanted: WorkloadLine, path: string): readonly LabelsDiffer[] {
   const selectors = wanted.selectors.filter((selector) => !line.selectors.some((own) => endsMayOverlap(own, selector)))
   if (selectors.length === 0) return []
   const lines = printWorkloadLines({ ...wanted, selectors, group: undefined })

@@ -1,0 +1,56 @@
+/** Keeps the policies of a directory from reaching a cluster while they contradict its lines or its decisions. */
+
+import { shellCommand } from '#base/shell-command'
+import { escapeControlCharacters } from '#base/text'
+import { checkFiles } from '#policies/check/check-files'
+import type { FilesClaim, FilesVerdict } from '#policies/check/verdict'
+import type { KnownObjects } from '#policies/source/lines-setting'
+import { assessmentOf } from '#policies/source/lines-setting'
+import { wordConflict, wordDoubt } from '#policies/words/conflict-words'
+import type { EntryDirectory } from '#sources/policies/open-entry-directory'
+import type { ContextFlags } from '../input/read-context'
+import type { Io } from '../io'
+
+export type CheckedDirectory = {
+  readonly entry: EntryDirectory
+  readonly directory: string
+  /** Without any, all are checked. */
+  readonly namespaces: readonly string[]
+  /** Begins the message, such as `nothing was printed`. */
+  readonly refusal: string
+}
+
+/**
+ * Returns false after it has printed the conflicts. A doubt is only a note.
+ * It reads the objects of `flags`, or else the manifests, only if the files alone do not pass.
+ */
+export async function passesCheck(io: Io, checked: CheckedDirectory, flags: ContextFlags): Promise<boolean> {
+  const { entry, directory, namespaces } = checked
+  const workspace = new Map(entry.namespaces.map((name) => [name, entry.store.filesOf(name)]))
+  const claim: FilesClaim = { kind: 'directory', namespaces: namespaces.length === 0 ? undefined : namespaces }
+  const readObjects = async (): Promise<KnownObjects> =>
+    (await import('./read-known-objects')).readKnownObjects(io, directory, flags, false)
+  const ofFiles = checkFiles(workspace, claim)
+  const verdict =
+    ofFiles.status === 'ready' || needsCompiling(ofFiles)
+      ? ofFiles
+      : checkFiles(workspace, claim, assessmentOf({ objects: await readObjects() }, workspace))
+  const lines =
+    verdict.status === 'not-ready'
+      ? wordRefusal(verdict, checked)
+      : verdict.doubts.map((doubt) => `note: ${wordDoubt(doubt).join(' ')}`)
+  for (const line of lines) io.err(`${escapeControlCharacters(line)}\n`)
+  return verdict.status !== 'not-ready'
+}
+
+function needsCompiling({ conflicts }: FilesVerdict): boolean {
+  return conflicts.some(({ kind }) => kind === 'rules-differ')
+}
+
+function wordRefusal(verdict: FilesVerdict, { refusal, directory }: CheckedDirectory): readonly string[] {
+  return [
+    `portolan: ${refusal}, because the files contradict each other:`,
+    ...verdict.conflicts.flatMap(wordConflict).map((line) => `  ${line}`),
+    ...(needsCompiling(verdict) ? [`First run: ${shellCommand`portolan policy compile ${directory}`}`] : []),
+  ]
+}

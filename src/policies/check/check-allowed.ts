@@ -1,0 +1,128 @@
+/** Tests that a stated connection works at both ends. */
+
+import { isGlob, matchesGlob } from '#base/glob'
+import { meshOf } from '#network/istio/enrollment'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import { directions, podsIn, subjectSideOf } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
+import type { EditablePolicy } from '#policies/access/access-of'
+import { subjectOfPolicy } from '#policies/access/access-of'
+import { containsPorts, isSameEnd } from '#policies/access/beyond'
+import { showsPlatform } from '#policies/assessment/cluster-platform'
+import { cutsOfPattern } from '#policies/assessment/stated-cuts'
+import type { Pattern } from '#policies/patterns/pattern'
+import { isPods, podEndsOf, printPattern } from '#policies/patterns/pattern'
+import { knownDecisions } from '#policies/reconcile/settle-lines'
+import { compiledNamespaceOf, isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
+import { deniesByDefault } from '#policies/store/lines/namespace-line'
+import { rowPortsOfPattern } from '#policies/store/lines/row'
+import { workloadsAt } from '#policies/store/lines/workload-line'
+import { statePattern } from '#policies/store/pattern-decisions'
+import { contextOfStore, relateToPattern, workloadsOfStore } from '#policies/store/relate-ends'
+import { connectionsOfTitle } from '#policies/store/titled-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { policiesInFiles, storeOf } from '#policies/store/workspace'
+import type { CheckedFiles } from './known-ends'
+import { knowsEnds } from './known-ends'
+import type { CheckResults, ConnectionConflict, LineDoubt, LineNote } from './verdict'
+import { typedConnectionOf } from './verdict'
+
+type Unchecked = Extract<LineDoubt, { readonly kind: 'unchecked' }>['subject']
+
+export function checkAllowed(files: CheckedFiles, pattern: Pattern): CheckResults {
+  return {
+    conflicts: denyingEndsOf(files, pattern),
+    doubts: doubtsOfAllowed(files, pattern),
+    notes: unreadEndsOf(files.workspace, pattern),
+  }
+}
+
+/** The objects decide if they have both ends, because they also show a policy that denies. */
+function denyingEndsOf({ workspace, objects }: CheckedFiles, pattern: Pattern): readonly ConnectionConflict[] {
+  const connection = typedConnectionOf(pattern)
+  const ends =
+    objects !== undefined && knowsEnds(objects, pattern)
+      ? cutsOfPattern(objects, pattern)
+      : directions.flatMap((direction) => {
+          const end = pattern[subjectSideOf({ direction })]
+          return isPods(end) && mayDeny(workspace, pattern, direction) ? { namespace: end.namespace, direction } : []
+        })
+  return ends.map(({ namespace, direction }) => ({ kind: 'end-denies', connection, namespace, direction }))
+}
+
+/** True if a policy can isolate an end that has got no rule. */
+function mayDeny(workspace: Workspace, pattern: Pattern, direction: Direction): boolean {
+  const side = subjectSideOf({ direction })
+  const end = pattern[side]
+  const context = contextOfStore(storeOf(workspace))
+  const namespaces = isPods(end) ? [...workspace.keys()].filter((name) => matchesGlob(end.namespace, name)) : []
+  return namespaces.some((namespace) => {
+    const { line, lines } = compiledNamespaceOf(workspace, namespace) ?? {}
+    const hasRule =
+      (line && deniesByDefault(line, direction)) ||
+      lines?.permits.some((permit) => permit.direction === direction && permit.facts.title === printPattern(pattern))
+    const selects = (policy: EditablePolicy): boolean =>
+      relateToPattern(context, subjectOfPolicy(policy) ?? podsIn(namespace), end, side) !== 'apart'
+    return (
+      !hasRule &&
+      policiesInFiles(workspace, namespace).some(
+        (policy) => isolatedDirectionsOf(policy).includes(direction) && selects(policy),
+      )
+    )
+  })
+}
+
+function unreadEndsOf(workspace: Workspace, pattern: Pattern): readonly LineNote[] {
+  return directions.flatMap((direction) => {
+    const end = pattern[subjectSideOf({ direction })]
+    const isUnread = isPods(end) && !isGlob(end.namespace) && policiesInFiles(workspace, end.namespace).length === 0
+    return isUnread ? { kind: 'end-unread', namespace: end.namespace, direction } : []
+  })
+}
+
+export function doubtsOfAllowed({ workspace, objects }: CheckedFiles, pattern: Pattern): readonly LineDoubt[] {
+  const isChecked = (subject: Unchecked): boolean => {
+    if (objects === undefined) return false
+    if (subject === 'port') return knowsEnds(objects, { ...pattern, client: pattern.server })
+    // Manifests show neither the plugin nor which pods are enrolled.
+    const showsSubject = subject === 'mesh' ? meshOf(objects.context.cluster) !== undefined : showsPlatform(objects)
+    return showsSubject && knowsEnds(objects, pattern)
+  }
+  return uncheckedOf(workspace, pattern)
+    .filter((subject) => !isChecked(subject))
+    .map((subject) => ({ kind: 'unchecked', subject, connection: typedConnectionOf(pattern) }))
+}
+
+/** Returns what the rules of a stated line depend on, and no other line shows. */
+export function uncheckedOf(workspace: Workspace, pattern: Pattern): readonly Unchecked[] {
+  const { server } = pattern
+  if (!isPods(server)) return []
+  const platforms = [...workspace.keys()]
+    .filter((name) => podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, name)))
+    .flatMap((name) => compiledNamespaceOf(workspace, name)?.target.platform ?? [])
+  const ports = pattern.ports === undefined ? [] : rowPortsOfPattern(pattern.ports).list
+  const selectors =
+    server.kind === 'workload'
+      ? workloadsAt(workloadsOfStore(storeOf(workspace)), server).flatMap((one) => one.selectors)
+      : []
+  const { lines } = knownDecisions(workspace).access
+  // Only objects give a stated line a rule for another port, such as that of a tunnel.
+  const { id } = statePattern({ verb: 'allow', pattern })
+  if (lines.some((line) => line.id === id && !containsPorts(ports, line.ports))) return []
+  const reviewed = lines.filter(({ by }) => by !== 'pattern')
+  // A review has written the rules of this very connection.
+  if (connectionsOfTitle(printPattern(pattern)).every((own) => reviewed.some(({ title }) => title === own))) return []
+  const others = reviewed.filter(({ servers }) => servers.some((end) => selectors.some((own) => isSameEnd(own, end))))
+  const hasPorts = (own: readonly AccessLine[]): boolean =>
+    containsPorts(
+      own.flatMap((line) => line.ports),
+      ports,
+    )
+  const isPortKnown = server.kind !== 'workload' || pattern.ports?.ranges === 'any' || hasPorts(others)
+  const isServiceKnown = hasPorts(others.filter(({ direction, hasNoRule }) => direction !== 'ingress' && !hasNoRule))
+  return [
+    ...(isPortKnown ? [] : ['port' as const]),
+    ...(platforms.some(({ hasMesh }) => hasMesh) ? ['mesh' as const] : []),
+    ...(platforms.some(({ seesClusterIps }) => seesClusterIps) && !isServiceKnown ? ['service' as const] : []),
+  ]
+}

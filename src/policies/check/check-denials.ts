@@ -1,0 +1,200 @@
+/** Tests that the policies close what the `deny` lines have: those of each namespace, and those that it inherits. */
+
+import { distinctValues } from '#base/distinct-values'
+import { printRef } from '#base/finding'
+import { matchesGlob } from '#base/glob'
+import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
+import type { Access } from '#policies/access/access'
+import { accessIn, directions, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
+import { allowedBy, deniesSet, isNamedByPerson, namespacesOfLine } from '#policies/access/access-line'
+import { isStrictlyWithin, within } from '#policies/access/beyond'
+import type { Pattern } from '#policies/patterns/pattern'
+import { podEndsOf } from '#policies/patterns/pattern'
+import type { ReachQuestion } from '#policies/reach/question'
+import { knownDecisions, sharedFilesOf } from '#policies/reconcile/settle-lines'
+import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
+import { inheritedFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { titleOfDecision } from '#policies/store/decisions'
+import { linesOfRow } from '#policies/store/lines/expand-row'
+import { rowOfPattern } from '#policies/store/lines/row'
+import type { NamespaceLines, Permit } from '#policies/store/permits'
+import { contextOfStore, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '#policies/store/relate-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { storeOf } from '#policies/store/workspace'
+import type { Leak } from './find-leaks'
+import { findLeaks, placeOfRule } from './find-leaks'
+import type { CheckedFiles } from './known-ends'
+import { patternOfConnection } from './known-ends'
+import type { FoundConflict, Settled } from './settle-conflicts'
+import { settleConflicts } from './settle-conflicts'
+import type { CheckResults, LineLeftOpen, TypedConnection } from './verdict'
+import { typedConnectionOf } from './verdict'
+
+/** Tests the denials that can have an end in these namespaces. */
+export function checkDenials(files: CheckedFiles, namespaces: readonly string[]): CheckResults {
+  const { workspace } = files
+  const results = denialsOf(workspace)
+    .filter((denial) => mayHaveEndIn(denial, namespaces))
+    .map((denial) => checkDenial(files, denial))
+  const typed = namespaces.flatMap((name) => {
+    const lines = compiledNamespaceOf(workspace, name)?.lines
+    return lines === undefined ? [] : linesLeftOpenIn(lines, (denial) => denial.date === undefined)
+  })
+  return {
+    conflicts: results.flatMap(({ conflicts }) => conflicts),
+    doubts: results.flatMap(({ doubts }) => doubts),
+    notes: typed.map((spared) => ({ kind: 'spared', ...spared })),
+  }
+}
+
+/** Tests one pattern. Whoever blocks it now has not accepted a rule that admits it. */
+export function checkBlocked(files: CheckedFiles, pattern: Pattern): Partial<CheckResults> {
+  const { workspace } = files
+  const home = compiledNamespacesOf(workspace).find(({ line }) =>
+    podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, line.name)),
+  )
+  const context = contextOfStore(storeOf(workspace), home?.target.platform)
+  const denials = linesOfRow(context, rowOfPattern('deny', pattern, new Map()), '')
+  const found = denials.flatMap((denial) =>
+    conflictsOfLeaks(workspace, leaksOfDenial(workspace, denial), typedConnectionOf(pattern)),
+  )
+  const exceptions = found.length === 0 ? [] : denials.flatMap((denial) => sparedPatternsOf(workspace, denial))
+  return settleConflicts(files, found, { pattern, exceptions })
+}
+
+function mayHaveEndIn({ clients, servers }: AccessLine, namespaces: readonly string[]): boolean {
+  return [...clients, ...servers]
+    .filter(({ kind }) => kind === 'pods')
+    .map(namespaceOfEnd)
+    .some((name) => name === undefined || namespaces.includes(name))
+}
+
+function checkDenial(files: CheckedFiles, denial: AccessLine): Settled {
+  const { workspace } = files
+  const access = accessOfDenial(workspace, denial)
+  const leaks = leaksOfDenial(workspace, denial).filter(
+    (leak) => !isAccepted(workspace, denial, leak) && (leak.rules.length > 0 || hasOnlyOpenEnds(workspace, access)),
+  )
+  if (access === undefined || leaks.length === 0) return { conflicts: [], doubts: [] }
+  const connection = wordsOfAccess(workloadsOfStore(storeOf(workspace)), access)
+  const { conflicts, doubts } = settleConflicts(
+    files,
+    conflictsOfLeaks(workspace, leaks, connection),
+    questionOfDenial(workspace, denial, connection),
+  )
+  // The command that wrote a line has compared it with the labels of the pods.
+  const isOfLines = leaks.every(({ rules }) => rules.length > 0 && rules.every(({ line }) => line !== undefined))
+  return { conflicts, doubts: isOfLines ? [] : doubts }
+}
+
+/** The files of both ends have the same denial. */
+export const denialsOf = memoize((workspace: Workspace): readonly AccessLine[] => {
+  const own = compiledNamespacesOf(workspace).flatMap(({ lines }) => lines.notes)
+  const denials = [...own, ...inheritedLinesOf(workspace)].filter(
+    ({ verb, subjects }) => verb === 'deny' && subjects !== undefined,
+  )
+  return [...groupBy(denials, ({ id, title }) => `${id} ${title}`).values()].map(([first]) => first)
+})
+
+/** A file without a namespace has no `workload` lines, so those of the other files say what its denials stand for. */
+function inheritedLinesOf(workspace: Workspace): readonly AccessLine[] {
+  const store = storeOf(workspace)
+  const context = contextOfStore(store, compiledNamespacesOf(workspace)[0]?.target.platform)
+  return [...new Set([...sharedFilesOf(store), ...inheritedFilesOf(store)])]
+    .flatMap((file) => parseAccessOf(file).rows)
+    .flatMap(({ row, place }) => (row.verb === 'deny' ? linesOfRow(context, row, place) : []))
+}
+
+/** A denial of one connection has its ends under each of their names. The first is its own. */
+function accessOfDenial(workspace: Workspace, denial: AccessLine): Access | undefined {
+  const table = workloadsOfStore(storeOf(workspace))
+  const [client, server] = [denial.clients, denial.servers].map(
+    (ends) => ends.find((end) => end.kind === 'name' || workloadOfEnd(table, end)) ?? ends[0],
+  )
+  return client && server && { client, server, ports: denial.ports }
+}
+
+export function leaksOfDenial(workspace: Workspace, denial: AccessLine): readonly Leak[] {
+  const access = accessOfDenial(workspace, denial)
+  return access === undefined ? [] : findLeaks(workspace, access, (permit) => spares(denial, permit))
+}
+
+function spares(denial: AccessLine, permit: Permit): boolean {
+  return deniesSet(denial) && isNamedByPerson(permit.facts) && isStrictlyWithin(permit, accessIn(denial))
+}
+
+/** True if the lines of each end say that it stays open. Any other end has its policies elsewhere, or gets them later. */
+function hasOnlyOpenEnds(workspace: Workspace, access: Access | undefined): boolean {
+  return directions.every((direction) => {
+    const end = access?.[subjectSideOf({ direction })]
+    return end?.kind !== 'pods' || compiledNamespaceOf(workspace, namespaceOfEnd(end) ?? '')?.line[direction] === 'open'
+  })
+}
+
+/** An acceptance holds for the handwritten rules that have got a line with it. An earlier release stored no such line. */
+function isAccepted(workspace: Workspace, { title }: AccessLine, { rules }: Leak): boolean {
+  const { all, access } = knownDecisions(workspace)
+  const acceptances = all.filter((one) => one.verb === 'accept' && titleOfDecision(one) === title)
+  if (acceptances.length === 0) return false
+  const handwritten = rules.map(({ rule }) => rule).filter(({ isHandwritten }) => isHandwritten)
+  return (
+    acceptances.some(({ date }) => date === undefined) ||
+    within(handwritten, allowedBy(access.lines)).length === handwritten.length
+  )
+}
+
+/** Returns one conflict for each line and each handwritten rule. */
+function conflictsOfLeaks(
+  workspace: Workspace,
+  leaks: readonly Leak[],
+  connection: TypedConnection,
+): readonly FoundConflict[] {
+  const isCertain = leaks.some((leak) => leak.isCertain)
+  const rules = leaks.filter((leak) => leak.isCertain === isCertain).flatMap((leak) => leak.rules)
+  if (leaks.length > 0 && rules.length === 0) return [{ conflict: { kind: 'ends-open', connection }, isCertain }]
+  const distinct = groupBy(rules, ({ rule, line }) => line ?? `${printRef(rule.policy)} ${rule.rulePath}`)
+  return [...distinct.values()].map(([{ rule, line }]) => {
+    const [policy, place] = [printRef(rule.policy), placeOfRule(workspace, rule)]
+    return { conflict: { kind: 'rule-admits', connection, policy, place, line, isCertain }, isCertain }
+  })
+}
+
+function questionOfDenial(
+  workspace: Workspace,
+  denial: AccessLine,
+  connection: TypedConnection,
+): ReachQuestion | undefined {
+  const pattern = patternOfConnection(connection)
+  return pattern && { pattern, exceptions: sparedPatternsOf(workspace, denial) }
+}
+
+function sparedPatternsOf(workspace: Workspace, denial: AccessLine): readonly Pattern[] {
+  const table = workloadsOfStore(storeOf(workspace))
+  const ends = namespacesOfLine(denial)
+  const permits = compiledNamespacesOf(workspace)
+    .filter(({ line }) => ends.length === 0 || ends.includes(line.name))
+    .flatMap(({ lines }) => lines.permits)
+  return permits
+    .filter((permit) => spares(denial, permit))
+    .flatMap((permit) => patternOfConnection(wordsOfAccess(table, permit)) ?? [])
+}
+
+export function linesLeftOpenIn(
+  { permits, notes }: NamespaceLines,
+  isNew: (denial: AccessLine) => boolean,
+): readonly LineLeftOpen[] {
+  const spared = notes
+    .filter((note) => note.verb === 'deny' && deniesSet(note) && isNew(note))
+    .flatMap((denial) =>
+      permits
+        .filter((permit) => permit.facts.lookups === undefined && spares(denial, permit))
+        .map(({ facts }) => ({
+          denial: (denial.title ?? '').replace(/:1-65535.*/, ''),
+          allowed: (facts.title ?? '').replace(' -> ', ' → '),
+          place: facts.place ?? '',
+        })),
+    )
+  return distinctValues(spared)
+}

@@ -1,0 +1,131 @@
+/** Tests the lines and the handwritten rules of some namespaces against the guarantees. */
+
+import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import type { Access, AccessEnd } from '#policies/access/access'
+import { namespaceOfEnd, podsIn } from '#policies/access/access'
+import type { LineSide } from '#policies/access/access-line'
+import { accessOf } from '#policies/access/access-of'
+import { containsEnd, containsPorts } from '#policies/access/beyond'
+import { sharesPorts } from '#policies/access/overlap'
+import type { Pattern } from '#policies/patterns/pattern'
+import { isPods } from '#policies/patterns/pattern'
+import { leavesOutDns } from '#policies/patterns/server-ports'
+import { knownDecisions } from '#policies/reconcile/settle-lines'
+import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
+import { wordOfPattern } from '#policies/store/lines/end-word'
+import type { LineContext } from '#policies/store/lines/resolve-word'
+import { resolveWord } from '#policies/store/lines/resolve-word'
+import { rowPortsOfPattern } from '#policies/store/lines/row'
+import { contextOfStore, wordsOfAccess } from '#policies/store/relate-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { policiesInFiles, storeOf } from '#policies/store/workspace'
+import { findLeaks, placeOfRule } from './find-leaks'
+import type { ExceptedGuarantee } from './find-violations'
+import { findViolations, guaranteesOf, relateToGuarantee } from './find-violations'
+import type { CheckedFiles } from './known-ends'
+import { patternOfConnection } from './known-ends'
+import type { Settled } from './settle-conflicts'
+import { settleConflicts } from './settle-conflicts'
+import type { CheckResults, ConnectionConflict } from './verdict'
+
+export function checkGuarantees(files: CheckedFiles, namespaces: readonly string[]): Partial<CheckResults> {
+  const { workspace } = files
+  const decisions = knownDecisions(workspace)
+  if (!decisions.patterns.some(({ verb }) => verb === 'deny')) return {}
+  const results = namespaces.flatMap((namespace) => {
+    const compiled = compiledNamespaceOf(workspace, namespace)
+    if (compiled === undefined) return []
+    const context = contextOfStore(storeOf(workspace), compiled.target.platform)
+    // The command that wrote a line has tested what its selectors leave open.
+    const conflicts = findViolations(context, decisions, compiled.lines.permits)
+      .filter(({ isCertain }) => isCertain)
+      .map(
+        ({ permit, guarantee }): ConnectionConflict => ({
+          kind: 'guarantee',
+          connection: wordsOfAccess(context.workloads, permit),
+          guarantee: guarantee.text,
+          line: permit.facts.place ?? '',
+          isCertain: true,
+        }),
+      )
+    const ofRules = guaranteesOf(context, decisions).flatMap((one) => checkHandwritten(files, namespace, context, one))
+    return [{ conflicts, doubts: [] }, ...ofRules]
+  })
+  const conflicts = results.flatMap((one) => one.conflicts)
+  return {
+    conflicts: [...groupBy(conflicts, ({ connection }) => connection.join()).values()].map(([first]) => first),
+    doubts: results.flatMap(({ doubts }) => doubts),
+  }
+}
+
+/** A handwritten rule violates a guarantee if the other end lets a part of what they share through. */
+function checkHandwritten(
+  files: CheckedFiles,
+  namespace: string,
+  context: LineContext,
+  { guarantee, exceptions }: ExceptedGuarantee,
+): readonly Settled[] {
+  const { workspace } = files
+  const { pattern } = guarantee
+  return accessOf(policiesInFiles(workspace, namespace))
+    .filter((rule) => rule.isHandwritten && !isDnsLeftOut(context, rule, pattern))
+    .flatMap((rule) => {
+      const relation = relateToGuarantee(context, rule, pattern, exceptions)
+      if (relation === 'apart') return []
+      const shared = sharedAccessOf(context, rule, pattern)
+      const isExcepted = (access: Access): boolean =>
+        relateToGuarantee(context, access, pattern, exceptions) === 'apart'
+      const leaks = findLeaks(workspace, shared, isExcepted)
+      if (leaks.length === 0) return []
+      const isCertain =
+        relation !== 'may-overlap' && hasKnownEnds(workspace, shared) && leaks.some((one) => one.isCertain)
+      const connection = wordsOfAccess(context.workloads, shared)
+      const [line, policy] = [placeOfRule(workspace, rule), printRef(rule.policy)]
+      const conflict = { kind: 'guarantee', connection, guarantee: guarantee.text, line, policy, isCertain } as const
+      const own = patternOfConnection(connection)
+      const question = {
+        pattern: own !== undefined && relation === 'inside' ? own : pattern,
+        exceptions: exceptions.map((one) => one.pattern),
+      }
+      return settleConflicts(files, [{ conflict, isCertain }], question)
+    })
+}
+
+/** Cluster DNS is part of a pattern only if the pattern names it. */
+function isDnsLeftOut({ platform: { dns } }: LineContext, rule: Access, pattern: Pattern): boolean {
+  return (
+    dns !== undefined &&
+    leavesOutDns(pattern) &&
+    containsPorts(dns.ports, rule.ports) &&
+    rule.server.kind === 'pods' &&
+    dns.servers.some((server) => containsEnd(rule.server, server) || containsEnd(server, rule.server))
+  )
+}
+
+/** Returns the narrower of each end, and of the ports. */
+function sharedAccessOf(context: LineContext, rule: Access, pattern: Pattern): Access {
+  const endAt = (side: LineSide): AccessEnd => {
+    const [given, end] = [pattern[side], rule[side]]
+    const own = isPods(given) ? { ...given, namespace: namespaceOfEnd(end) ?? given.namespace } : given
+    const [guarded] = resolveWord(context, wordOfPattern(own), side, 'deny').flatMap(({ ends }) => ends)
+    if (guarded === undefined || containsEnd(guarded, end)) return end
+    const namespace = namespaceOfEnd(guarded)
+    const isAnyNamespace = end.kind === 'pods' && namespace !== undefined && !containsEnd(end, guarded)
+    return isAnyNamespace && own.kind === 'labels' ? podsIn(namespace, end.pods) : guarded
+  }
+  const ports = pattern.ports === undefined ? rule.ports : rowPortsOfPattern(pattern.ports).list
+  return {
+    client: endAt('client'),
+    server: endAt('server'),
+    ports: containsPorts(ports, rule.ports) ? rule.ports : ports.filter((port) => sharesPorts([port], rule.ports)),
+  }
+}
+
+/** False if another directory can have the policies that close one end. */
+function hasKnownEnds(workspace: Workspace, { client, server }: Access): boolean {
+  return [client, server].every((end) => {
+    const namespace = namespaceOfEnd(end)
+    return namespace === undefined || workspace.has(namespace)
+  })
+}

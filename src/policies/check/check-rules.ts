@@ -1,0 +1,58 @@
+/** Finds the lines without their rules, and the rules of Portolan's policies without their lines. */
+
+import { beyond } from '#policies/access/beyond'
+import { isPods } from '#policies/patterns/pattern'
+import { writtenRulesOf } from '#policies/reconcile/own-policies'
+import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
+import type { StoredRow } from '#policies/store/access-file'
+import { parseAccessOf } from '#policies/store/decision-store'
+import type { EndWord } from '#policies/store/lines/end-word'
+import { unresolvedWordsOf } from '#policies/store/lines/expand-row'
+import type { LineContext } from '#policies/store/lines/resolve-word'
+import { isStatedRow } from '#policies/store/lines/row'
+import { workloadsOfStore } from '#policies/store/relate-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { storeOf } from '#policies/store/workspace'
+import type { ComparedNamespace } from './compare-source'
+import { compareSource, describeDifferences, lineOfRule } from './compare-source'
+import type { RulesDiffer } from './verdict'
+
+/** Rules that only have another form admit what the lines say, and are no conflict. */
+export function conflictsOfRules(workspace: Workspace, namespaces: readonly string[]): readonly RulesDiffer[] {
+  const table = workloadsOfStore(storeOf(workspace))
+  return compareSource(workspace, '', namespaces).flatMap((compared) => {
+    const namespace = compared.line.name
+    const { opened, closed, defaultDenies } = describeDifferences(workspace, [compared])
+    const lists = {
+      opened: lacksDnsRule(compared) ? [...opened, `${namespace}/* → cluster DNS`] : opened,
+      closed,
+      defaultDenies,
+      undefinedLines: undefinedLinesOf(compared),
+      unlisted: [...new Set(compared.comparison.unlisted.map((rule) => lineOfRule(table, rule)))],
+    }
+    return Object.values(lists).every(({ length }) => length === 0) ? [] : { kind: 'rules-differ', namespace, ...lists }
+  })
+}
+
+/** A missing default deny is named as a whole. */
+function lacksDnsRule({ comparison: { missing, unclosed }, target }: ComparedNamespace): boolean {
+  const queries = missing.filter(({ permits }) => permits.some(({ facts }) => facts.by === 'platform'))
+  return !unclosed.includes('egress') && beyond(queries, writtenRulesOf(target)).length > 0
+}
+
+export function undefinedLinesOf({ file, line }: CompiledNamespace): readonly string[] {
+  const { rows, context } = parseAccessOf(file)
+  // Namespaces can share a file, and its first one reports it.
+  if ([...context.namespaces.keys()][0] !== line.name) return []
+  return rows
+    .filter((row) => row.row.verb !== 'deny' && undefinedWordsOf(context, row).length > 0)
+    .map(({ text }) => text)
+}
+
+export function undefinedWordsOf(context: LineContext, { row }: StoredRow): readonly EndWord[] {
+  if (isStatedRow(row) && row.fields.get('only') === 'none') return []
+  // The addresses of the nodes are a matter of each directory with rules.
+  return unresolvedWordsOf(context, row).filter(
+    ({ pattern }) => context.namespaces.size > 0 || (pattern !== undefined && isPods(pattern)),
+  )
+}

@@ -1,0 +1,132 @@
+/** Finds the rules of the files through which some access passes. It compares selectors, so it can be uncertain. */
+
+import { printRef } from '#base/finding'
+import { memoize } from '#base/memoize'
+import { tunnelPorts } from '#network/istio/membership'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import type { Cluster } from '#objects/model/cluster'
+import type { Access, AccessEnd } from '#policies/access/access'
+import { accessPort, directions, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
+import { accessSides, allowedBy } from '#policies/access/access-line'
+import type { RuleAccess } from '#policies/access/access-of'
+import { accessOf, deniedAccessOf, subjectOfPolicy } from '#policies/access/access-of'
+import { beyond, containsEnd, within } from '#policies/access/beyond'
+import { mayOverlap, sharesPorts } from '#policies/access/overlap'
+import { findPolicyPlace, lineOfField } from '#policies/files/policy-files'
+import { folderOf } from '#policies/reconcile/target'
+import { compiledNamespaceOf, isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
+import type { WorkloadTable } from '#policies/store/lines/workload-line'
+import type { Permit } from '#policies/store/permits'
+import { linesOfPermits } from '#policies/store/permits'
+import { farthestRelation, relateEnds, workloadsOfStore } from '#policies/store/relate-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { policiesInFiles, storeOf } from '#policies/store/workspace'
+
+/** One rule at each end that a policy isolates. It has none if neither end is isolated. */
+export type Leak = { readonly rules: readonly AdmittingRule[]; readonly isCertain: boolean }
+
+/** `line` is the place of the line that has the rule. */
+export type AdmittingRule = { readonly rule: RuleAccess; readonly line: string | undefined }
+
+type PossibleRule = AdmittingRule & { readonly isCertain: boolean }
+
+/** Returns nothing if the policies are certain to close all of the access, apart from the lines that `isSpared` names. */
+export function findLeaks(
+  workspace: Workspace,
+  access: Access,
+  isSpared: (permit: Permit) => boolean,
+): readonly Leak[] {
+  const table = workloadsOfStore(storeOf(workspace))
+  const closedEnds = directions.flatMap((direction) => {
+    const subject = access[subjectSideOf({ direction })]
+    const namespace = namespaceOfEnd(subject) ?? ''
+    return workspace.has(namespace) && isolates(workspace, namespace, direction, subject)
+      ? [admittingRulesOf(workspace, namespace, { ...access, direction }, isSpared)]
+      : []
+  })
+  const leaks = closedEnds.reduce<readonly Leak[]>(
+    (found, rules) => found.flatMap((leak) => rules.flatMap((rule) => joinRule(table, leak, rule))),
+    [{ rules: [], isCertain: true }],
+  )
+  return leaks.length > 0 && mayBeDenied(workspace, access)
+    ? leaks.map((leak) => ({ ...leak, isCertain: false }))
+    : leaks
+}
+
+/** Each end can admit another part of a set, and then nothing passes both. */
+function joinRule(table: WorkloadTable, leak: Leak, { isCertain, ...added }: PossibleRule): readonly Leak[] {
+  const [{ rule: other } = added] = leak.rules
+  const relation = farthestRelation(accessSides.map((side) => relateEnds(table, added.rule[side], other[side])))
+  const isAtPort = sharesPorts(added.rule.ports, other.ports)
+  const areCertain = leak.isCertain && isCertain
+  if (areCertain && (relation === 'apart' || !isAtPort)) return []
+  return [{ rules: [...leak.rules, added], isCertain: areCertain && relation !== 'may-overlap' }]
+}
+
+/** True if a policy of the files can deny what a rule allows. Only the policy engine knows their order. */
+function mayBeDenied(workspace: Workspace, access: Access): boolean {
+  return accessSides.some((side) => {
+    const namespace = namespaceOfEnd(access[side]) ?? ''
+    if (!workspace.has(namespace)) return false
+    const { cluster } = folderOf(workspace, namespace).parsed
+    return cluster.calicoPolicies.size > 0 || denyRulesOf(cluster).some((rule) => mayOverlap(rule, access))
+  })
+}
+
+const denyRulesOf = memoize(({ tierPolicies, ciliumPolicies }: Cluster) =>
+  deniedAccessOf([...tierPolicies.values(), ...ciliumPolicies.values()]),
+)
+
+/** True if a policy is certain to isolate all of these pods. */
+export function isolates(workspace: Workspace, namespace: string, direction: Direction, pods: AccessEnd): boolean {
+  if (compiledNamespaceOf(workspace, namespace)?.line[direction] === 'handwritten') return true
+  return policiesInFiles(workspace, namespace).some((policy) => {
+    const subject = subjectOfPolicy(policy)
+    return subject !== undefined && containsEnd(subject, pods) && isolatedDirectionsOf(policy).includes(direction)
+  })
+}
+
+function admittingRulesOf(
+  workspace: Workspace,
+  namespace: string,
+  denied: Access,
+  isSpared: (permit: Permit) => boolean,
+): readonly PossibleRule[] {
+  const table = workloadsOfStore(storeOf(workspace))
+  const { lines, target } = compiledNamespaceOf(workspace, namespace) ?? {}
+  const permits = lines?.permits ?? []
+  // A tunnel of a mesh leads to every port of its server.
+  const tunnels =
+    target?.platform.hasMesh && denied.server.kind === 'pods'
+      ? Object.values(tunnelPorts).map((port) => accessPort('TCP', port))
+      : []
+  const rules = accessOf(policiesInFiles(workspace, namespace)).flatMap((rule) => {
+    if (rule.direction !== denied.direction) return []
+    const isAtPort = sharesPorts(rule.ports, denied.ports)
+    const mayBeAtPort =
+      sharesPorts(rule.ports, tunnels) || (rule.isHandwritten && rule.ports.some(({ kind }) => kind === 'named'))
+    if (!isAtPort && !mayBeAtPort) return []
+    const relation = farthestRelation(accessSides.map((side) => relateEnds(table, rule[side], denied[side])))
+    return relation === 'apart' ? [] : { ...rule, rule, isCertain: isAtPort && relation !== 'may-overlap' }
+  })
+  if (rules.length === 0) return []
+  const spared = permits.filter(
+    (permit) => permit.facts.by === 'platform' || permit.facts.lookups !== undefined || isSpared(permit),
+  )
+  return beyond(rules, spared).map(({ rule, isCertain }) => ({
+    rule,
+    isCertain,
+    line: rule.isHandwritten
+      ? undefined
+      : permits.find((permit) => within([rule], allowedBy(linesOfPermits([permit]))).length > 0)?.facts.place,
+  }))
+}
+
+/** Returns the file and the line of a rule. */
+export function placeOfRule(workspace: Workspace, { policy, peerPath }: RuleAccess): string {
+  const { files, parsed, root } = folderOf(workspace, policy.namespace ?? '')
+  const place = findPolicyPlace(files, parsed, policy)
+  return place === undefined
+    ? (parsed.manifests.get(printRef(policy))?.origin.file ?? '')
+    : `${root}${place.file}:${lineOfField(files, place, peerPath)}`
+}

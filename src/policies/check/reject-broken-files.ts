@@ -1,0 +1,88 @@
+/** Refuses the files that cannot mean what they say: a line that no namespace reads, and lost decisions. */
+
+import { matchesGlob } from '#base/glob'
+import { memoize } from '#base/memoize'
+import { badRequest } from '#diagnosis/context/query-error'
+import { namespaceOfEnd } from '#policies/access/access'
+import { copiesOf } from '#policies/assessment/copied-decisions'
+import { isPods } from '#policies/patterns/pattern'
+import { knownDecisions } from '#policies/reconcile/settle-lines'
+import type { StoredRow } from '#policies/store/access-file'
+import type { StoredFile } from '#policies/store/decision-store'
+import { homeFileOf, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { accessPathOf } from '#policies/store/decisions'
+import { decisionsFormat } from '#policies/store/decisions-text'
+import { isPodsWord } from '#policies/store/lines/end-word'
+import { printRowSet } from '#policies/store/lines/row'
+import type { Workspace } from '#policies/store/workspace'
+import { accessFileOf, isConverted, parseInput, storeOf } from '#policies/store/workspace'
+
+type FileProblem = { readonly namespaces: readonly string[]; readonly message: string }
+
+/**
+ * Throws a `QueryError` for a problem that affects one of these namespaces.
+ * A write calls it first, because it would overwrite the copy that shows a loss.
+ */
+export function rejectBrokenFiles(workspace: Workspace, namespaces: readonly string[]): void {
+  const problem = problemsOf(workspace).find((one) => one.namespaces.some((name) => namespaces.includes(name)))
+  if (problem !== undefined) throw badRequest(problem.message)
+}
+
+const problemsOf = memoize((workspace: Workspace) => [...misplacedLinesOf(workspace), ...lostGuaranteesOf(workspace)])
+
+/** A file governs only its namespaces, unless it has none. */
+function misplacedLinesOf(workspace: Workspace): readonly FileProblem[] {
+  return ownFilesOf(storeOf(workspace)).flatMap((file) => {
+    const { namespaces, rows } = parseAccessOf(file)
+    if (namespaces.length === 0) return []
+    return rows.flatMap((stored) => {
+      const ends = namespacesOfRow(stored)
+      if (ends.some((end) => namespaces.some((name) => matchesGlob(end, name)))) return []
+      const meant = [...workspace.keys()].filter(
+        (name) => ends.some((end) => matchesGlob(end, name)) && isConverted(workspace, name),
+      )
+      const homes = meant.flatMap((name) => accessFileOf(workspace, name) ?? [])
+      if (homes.length === 0 || homes.some((home) => hasRow(home, stored))) return []
+      const paths = [...new Set(homes.map(({ path }) => accessPathOf(path)))]
+      const message = `${stored.place}: this file governs ${namespaces.join(' and ')}, so its line for ${printRowSet(stored.row)} has no effect; move it to ${paths.join(' and ')}`
+      return { namespaces: [...meant, ...namespaces], message }
+    })
+  })
+}
+
+/** Returns a glob for each end that has pods. */
+function namespacesOfRow({ row }: StoredRow): readonly string[] {
+  return [...row.clients, ...row.servers]
+    .filter(isPodsWord)
+    .map(({ pattern, end }) => (pattern && isPods(pattern) ? pattern.namespace : ((end && namespaceOfEnd(end)) ?? '*')))
+}
+
+function hasRow(file: StoredFile, { row, patterns, lines }: StoredRow): boolean {
+  const ids = new Set([...patterns, ...lines].map(({ id }) => id))
+  return parseAccessOf(file).rows.some(
+    (other) =>
+      other.row.verb === row.verb &&
+      (printRowSet(other.row) === printRowSet(row) ||
+        [...other.patterns, ...other.lines].some(({ id }) => ids.has(id))),
+  )
+}
+
+/** A person who lifts a guarantee deletes its line. A file without any line, or no file at all, is an accident. */
+function lostGuaranteesOf(workspace: Workspace): readonly FileProblem[] {
+  const files = [...storeOf(workspace).values()].map(({ file }) => file)
+  const emptied = files.find(({ text }) => text !== undefined && !/^\s*[^\s#]/m.test(text))
+  if (emptied === undefined && files.some(({ text }) => text !== undefined)) return []
+  const known = new Set(knownDecisions(workspace).patterns.map(({ id }) => id))
+  return [...workspace].flatMap(([namespace, input]) => {
+    if (!isConverted(workspace, namespace)) return []
+    const copy = copiesOf(parseInput(namespace, input).cluster).get(namespace)
+    const lost = (copy?.decisions.patterns ?? []).filter(({ verb, id }) => verb === 'deny' && !known.has(id))
+    if (lost.length === 0) return []
+    const message = [
+      `${(emptied ?? homeFileOf(input)).path} is ${emptied === undefined ? 'missing' : 'empty'}, but the default deny of ${namespace} shows that it had these guarantees:`,
+      ...lost.map(({ text }) => `  never ${text}`),
+      `Restore the file from version control. To lift them instead, write only the line "format ${decisionsFormat}" into it.`,
+    ].join('\n')
+    return { namespaces: [namespace], message }
+  })
+}
