@@ -63,7 +63,7 @@ async function close(cluster, denied: Set<string>, say: Say): Promise<void> {
   const items = failingItems(await cluster.review(`${start} --allow usual`))
   say(`${items.length} decisions after --allow usual:\n${items.map(describeItem).join('\n')}`)
   const review = await cluster.review([start, ...items.map(({ id }) => `--allow ${id}`)].join(' '))
-  const guarded = await cluster.review([start, ...guarantees.map((pattern) => `--deny ${pattern}`)].join(' '))
+  const guarded = await cluster.review([start, ...guarantees.map((pattern) => `--never ${pattern}`)].join(' '))
   if (guarded.exit !== 0)
     say(`the guarantees do not hold: ${guarded.errors}${failingItems(guarded).map(describeItem).join('\n')}`)
   if (review.exit !== 0) say(`not ready: ${review.errors}${failingItems(review).map(describeItem).join('\n')}`)

@@ -348,7 +348,7 @@ describeLab('a shop under the enforcer of the lab', () => {
   })
 
   test('a guarantee reaches the cluster with the policies', async () => {
-    await decideAndApply("--deny 'sandbox/* -> data/*'")
+    await decideAndApply("--never 'sandbox/* -> data/*'")
     expect(await shell('portolan policy review -n data --broker "$PORTOLAN_BROKER" || true')).toContain(
       'never sandbox/* -> data/* holds',
     )

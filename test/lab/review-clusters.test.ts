@@ -49,7 +49,7 @@ describeLab('a repository with two clusters', () => {
       commit()
 
       const exception = `mail${suffix}/sender -> tickets${suffix}/db:80`
-      const excepted = await daily('production', '--deny', guarantee, '--except', exception)
+      const excepted = await daily('production', '--never', guarantee, '--except', exception)
       expect(excepted, excepted.err).toMatchObject({
         summary: { denyPolicies: [{ match: 'current', isWritten: true }] },
       })
@@ -276,7 +276,7 @@ describeLab('a repository with two clusters', () => {
 
     test('stores a guarantee, which holds there and for its overlays, and not in the other cluster', async () => {
       const { review, daily, read } = await closedProduction()
-      expect(await daily('production', '--deny', '* -> tickets/db:22')).toMatchObject({ code: 0, status: 'ready' })
+      expect(await daily('production', '--never', '* -> tickets/db:22')).toMatchObject({ code: 0, status: 'ready' })
       expect(read('repo/clusters/production/portolan-decisions.txt')).toContain('tickets/db:22')
       const overlay = await review(`./repo/apps/tickets/overlays/production -n tickets ${recordOf('production')}`)
       expect(overlay.summary.patterns.guarantees).toHaveLength(1)
@@ -311,7 +311,7 @@ describeLab('a repository with two clusters', () => {
   describe('the root', () => {
     test('takes no decision without the objects of one cluster', async () => {
       const { review } = twoClusters()
-      expect(await review('./repo', '--deny', 'mail/* -> tickets/*')).toMatchObject({
+      expect(await review('./repo', '--never', 'mail/* -> tickets/*')).toMatchObject({
         code: 2,
         err: expect.stringContaining('decide in the directory of each'),
       })

@@ -21,7 +21,7 @@ spec: {path: ./${name}, sourceRef: {kind: GitRepository, name: flux-system}}
 async function review(files: Record<string, string>): Promise<string> {
   const { write, run } = statedCluster({ workloads: [], calls: [] })
   for (const [name, text] of Object.entries(files)) write(`head/${name}`, text)
-  return (await run('policy', 'review', './head', '--deny', 'shop/web -> shop/db')).out
+  return (await run('policy', 'review', './head', '--never', 'shop/web -> shop/db')).out
 }
 
 describeLab('a guarantee without a record', () => {

@@ -113,7 +113,7 @@ describe('a change', () => {
 
 describe('a guarantee for a namespace that only a rule names', () => {
   const deny = (...words: string[]) =>
-    review({ 'head/all.yaml': server(proxy) }, '--deny', 'edge/* -> shop/web', ...words)
+    review({ 'head/all.yaml': server(proxy) }, '--never', 'edge/* -> shop/web', ...words)
 
   test('is violated by that rule', async () => {
     expect(await deny()).toMatchObject(ending(1, '1 guarantee is violated'))
@@ -136,7 +136,7 @@ describe('a template file', () => {
   const files = { 'head/all.yaml': deployment('shop/web'), 'head/deny.yaml.tpl': template('NetworkPolicy') }
 
   test('with a policy makes a guarantee unknown', async () => {
-    expect(await review(files, '--deny', 'shop/web -> internet')).toMatchObject(ending(3, 'deny.yaml.tpl'))
+    expect(await review(files, '--never', 'shop/web -> internet')).toMatchObject(ending(3, 'deny.yaml.tpl'))
   })
 
   test('makes its change unknown', async () => {

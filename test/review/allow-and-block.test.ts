@@ -32,7 +32,7 @@ describe('policy allow', () => {
   })
 
   test('is refused inside a guarantee', async () => {
-    const shop = await closedSource(sourceSketch, '--deny', 'shop/web -> pay/*')
+    const shop = await closedSource(sourceSketch, '--never', 'shop/web -> pay/*')
     const before = shop.files()
     const { code, err } = await shop.allow('shop/web', 'pay/ledger:9000')
     expect([code, shop.files(), err]).toEqual([2, before, expect.stringContaining('shop/web -> pay/*')])
@@ -88,7 +88,9 @@ describe('policy block', () => {
 
   test('is what a violated guarantee offers', async () => {
     const shop = await closedSource()
-    expect((await shop.print('--deny', 'shop/api -> shop/db:5432')).out).toContain('policy block shop/api shop/db:5432')
+    expect((await shop.print('--never', 'shop/api -> shop/db:5432')).out).toContain(
+      'policy block shop/api shop/db:5432',
+    )
     await shop.block('shop/api', 'shop/db:5432')
     expect((await shop.review()).code).toBe(0)
   })

@@ -43,7 +43,7 @@ describe('an exception that is added to the rule by hand', () => {
     const [repair] = (await review()).items[0].choices
     expect(repair).toMatchObject({ risks: [{ kind: 'overrides-exception', range: '91.7.7.0/24' }] })
     expect(repair.isSuggested).toBeFalsy()
-    expect(await review('--deny', repair.risks[0].guarantee)).toMatchObject({ code: 0, codes: [] })
+    expect(await review('--never', repair.risks[0].guarantee)).toMatchObject({ code: 0, codes: [] })
     expect(await evaluate('shop/api', '91.7.7.7:443')).toBe(1)
   })
 

@@ -70,7 +70,7 @@ test.each([
 test('under Cilium, a wildcard name gets a rule with its lookup, and is an exception to a guarantee', async () => {
   const cluster = await closed(shop, '--semantics', 'cilium')
   const result = await cluster.review(
-    '--deny',
+    '--never',
     'shop/* -> internet',
     '--allow',
     'shop/* -> *.example.org:443',

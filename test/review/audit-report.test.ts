@@ -14,7 +14,7 @@ async function reportOf({ print }: ReturnType<typeof closedCluster>, ...words: s
 }
 
 test('it starts with each guarantee, its exceptions and its state, and says what it does not prove', async () => {
-  const report = await reportOf(closedCluster(), '--deny', 'shop/* -> data/*', '--except', 'shop/* -> data/pg:5432')
+  const report = await reportOf(closedCluster(), '--never', 'shop/* -> data/*', '--except', 'shop/* -> data/pg:5432')
   expect(/^#### (.*)/m.exec(report)?.[1]).toBe('Guarantees and their evidence')
   expect(report).toContain('| never shop/* -> data/* | shop/* -> data/pg:5432 |')
   expect(report).toMatch(
@@ -81,7 +81,7 @@ test('the evidence names each enforced kind, because a guarantee can depend on a
 
 test('the evidence has the forbidden connections that worked before the policies', async () => {
   const shop = await reviewed({ calls: [{ ...call('shop/web', 'shop/db', 5432), days: [8] }] })
-  await shop.decide('--deny', 'shop/web -> shop/db')
+  await shop.decide('--never', 'shop/web -> shop/db')
   const { out } = await shop.run('policy', 'review', './policies', '-A', ...shop.inputs, '-o', 'md')
   expect(out).toMatch(/in the whole period, \d+ such connections succeeded, the last on 2026-10-13/)
 })

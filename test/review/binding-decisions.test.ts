@@ -37,7 +37,11 @@ describe.each(['denial', 'guarantee'])('a %s', (kind) => {
     )
     const { items } = await cluster.review('-n', 'shop')
     const { id } = items.flatMap(({ connections }) => connections).find(({ source }) => source.endsWith('/web'))
-    const decision = ['--deny', kind === 'denial' ? id : 'shop/web -> shop/db', '--reason', 'intrusion']
+    const decision = [
+      ...(kind === 'denial' ? ['--deny', id] : ['--never', 'shop/web -> shop/db']),
+      '--reason',
+      'intrusion',
+    ]
     await cluster.review('-n', 'shop', ...decision, '--allow', 'usual')
     return cluster
   }

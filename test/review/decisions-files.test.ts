@@ -112,7 +112,7 @@ describe('the decisions of a base that two overlays share', () => {
     const line = `retire 980ed889 2099-01-01T00:00:00Z ${printer}`
     const { review, read, path } = withOverlays(line, 'portolan-decisions.txt')
     rmSync(path('new/overlays/prod/portolan-decisions.txt'))
-    for (const decision of [[], ['--deny', 'kiln/glaze -> 192.0.2.1'], []]) {
+    for (const decision of [[], ['--never', 'kiln/glaze -> 192.0.2.1'], []]) {
       const { titles, err } = await review(`./new/overlays/prod -n kiln ${inputs}`, ...decision)
       expect([err, titles.includes(`denied ${printer}`)]).toEqual(['', false])
     }

@@ -9,6 +9,6 @@ test.each([
 ])('with only a rule for DNS, a guarantee about %s has the status %s', async (server, status) => {
   const shop = await reviewed({ calls: [call('shop/web', 'kube-system/kube-dns', 53)] })
   await shop.decide('--allow', 'usual')
-  expect(await shop.decide('--deny', `shop/web -> ${server}`)).toBeUndefined()
+  expect(await shop.decide('--never', `shop/web -> ${server}`)).toBeUndefined()
   expect(shop.review.summary.patterns.guarantees).toMatchObject([{ status }])
 })

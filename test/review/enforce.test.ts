@@ -297,7 +297,7 @@ describe('later decisions', () => {
     await review('--enforce', devToPayments)
     write('applied.yaml', denyText())
     await review('--remove', devToPayments)
-    const flags = ['--deny', devToPayments, '--except', 'dev/tests -> payments/api:8080', '--from', './applied.yaml']
+    const flags = ['--never', devToPayments, '--except', 'dev/tests -> payments/api:8080', '--from', './applied.yaml']
     expect(await review(...flags)).toMatchObject({ code: 2, err: expect.stringContaining('that these files lack') })
     expect((await review(...flags.with(0, '--enforce'))).code).toBe(0)
   })

@@ -84,7 +84,7 @@ test.each(['eks', 'antrea', 'ovn', 'cilium'])(
     const empty = `${closedCluster().root}/../empty`
     mkdirSync(empty)
     const pattern = 'shop/web -> shop/db:5432'
-    expect((await runWords(['policy', 'review', empty, ...objects, '--deny', pattern])).out).toContain('is violated')
+    expect((await runWords(['policy', 'review', empty, ...objects, '--never', pattern])).out).toContain('is violated')
     expect((await evaluate(...objects)).out).toMatch(/^ALLOWED/)
     expect((await runWords(['policy', 'reach', pattern, ...objects])).code).toBe(0)
   },

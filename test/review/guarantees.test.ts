@@ -95,7 +95,7 @@ test('a change that gives a named workload the label of a rule violates its guar
     `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: out, namespace: shop}, spec: ${rule}}`,
   )
   write('policies/web.yaml', deployment('shop/web'))
-  expect((await review('--deny', 'shop/web -> internet')).codes).not.toContain('guarantee-violated')
+  expect((await review('--never', 'shop/web -> internet')).codes).not.toContain('guarantee-violated')
   copyPolicies('before')
   write('policies/web.yaml', deployment('shop/web', ', out: yes-please'))
   expect((await review('--base', './before')).codes).toContain('guarantee-violated')
@@ -130,6 +130,6 @@ test('a violation does not advise starting a namespace that has no workload', as
   const objects = '---\n{apiVersion: v1, kind: Namespace, metadata: {name: empty}}\n'
   const cluster = statedCluster({ workloads: ['shop/web', 'shop/db'], calls: [['shop/web', 'shop/db', 8080]], objects })
   await cluster.close('--allow', '* -> shop/db:9000')
-  const { items } = await cluster.review('--deny', 'empty/* -> shop/db')
+  const { items } = await cluster.review('--never', 'empty/* -> shop/db')
   expect(items.find(({ code }) => code === 'guarantee-violated').facts[0].openNamespaces).toEqual([])
 })

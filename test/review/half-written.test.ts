@@ -124,10 +124,10 @@ test('a line of the stored access with millions of combinations is refused', asy
 
 test('a copy of the decisions that is too large keeps its guarantees', async () => {
   const { review, read, write, text } = await begun()
-  await review('--deny', 'shop/db -> shop/web')
+  await review('--never', 'shop/db -> shop/web')
   const denial = (at: number): string =>
     `deny ${at.toString(16).padStart(8, '0')} shop/web → host-${at}.some-long-tracking-domain.example.net:443 (at 11.0.0.1)\n`
   write(decisions, read(decisions) + Array.from({ length: 1300 }, (_, at) => denial(at)).join(''))
-  await review('--deny', 'shop/db -> internet')
+  await review('--never', 'shop/db -> internet')
   expect(text('default-deny').match(/^ +deny shop\/db -> .*/gm)).toHaveLength(2)
 })

@@ -170,7 +170,7 @@ test('a misspelled workload is named with its line and the nearest name, and not
 })
 
 test('a typed line is no exception to a guarantee', async () => {
-  const shop = await closedSource(sourceSketch, '--deny', 'shop/web -> shop/db')
+  const shop = await closedSource(sourceSketch, '--never', 'shop/web -> shop/db')
   shop.type(ofShop, 'allow shop/web -> shop/db:5432')
   expect((await shop.compile()).code).not.toBe(0)
   expect((await shop.review()).code).toBe(1)
@@ -190,7 +190,7 @@ test('another write leaves a typed line uncompiled, and warns of it', async () =
 })
 
 test('a line of the review for any client is no conflict with a guarantee that the other end keeps', async () => {
-  const shop = await closedSource(sourceSketch, '--deny', 'shop/db -> pay/*')
+  const shop = await closedSource(sourceSketch, '--never', 'shop/db -> pay/*')
   shop.type(ofPay, 'allow everyone -> pay/gateway:8443 | by=id')
   expect((await shop.compile()).code).toBe(0)
   expect(await shop.works('shop/db', 'pay/gateway:8443')).toBe(false)

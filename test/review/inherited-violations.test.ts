@@ -61,7 +61,7 @@ test('a change fails if it drops the exclusion of a label that no pod has yet, a
 test('a change fails if it widens a range that begins at the same address', async () => {
   const { review, copyPolicies } = await guarded()
   await review('--allow', 'shop/* -> 10.20.0.0/24:22')
-  await review('--deny', 'shop/web -> 10.20.0.0/16')
+  await review('--never', 'shop/web -> 10.20.0.0/16')
   copyPolicies('base')
   await review('--allow', 'shop/* -> 10.20.0.0/23:22')
   expect((await review('--base', './base')).codes).toContain('guarantee-violated')

@@ -20,7 +20,7 @@ describe('a call that only passes through the rule of its group', () => {
 
   test('gets no rule when the group is repeated for a guarantee', async () => {
     const { review, reaches } = accessCase('group-intruder')
-    await review('--deny', 'shop/cold -> shop/db')
+    await review('--never', 'shop/cold -> shop/db')
     const result = await review('--group', 'shop/part=search')
     expect(titlesOf(result, 'connection-denied'), result.err).toEqual(['shop/cold → shop/db:5432'])
     expect(await reaches('shop/cold -> shop/db:5432')).toBe(false)
@@ -29,7 +29,7 @@ describe('a call that only passes through the rule of its group', () => {
 
 test('the rules of a group are listed after its line is deleted', async () => {
   const { review, edit } = accessCase('group-intruder')
-  await review('--deny', 'shop/db -> internet')
+  await review('--never', 'shop/db -> internet')
   edit(access, (text) => text.replace(/^group .*\n/m, ''))
   expect(titlesOf(await review(), 'rule-exceeds').join()).toContain('shop/part=search -> shop/app=db on 5432')
 })

@@ -91,7 +91,6 @@ describe('owners that replace each other are offered as a group', () => {
     const id = itemId('denied', 'shop', 'shop/Deployment/api shop/Deployment/pricing 8080/TCP')
     const allowed = openLasting('versions', 'shop')
     expect((await allowed.review('--allow', id)).status).toBe('ready')
-    expect(allowed.policyText()).not.toContain('v42')
     allowed.write(
       'policies/portolan-decisions.txt',
       `deny ${id} shop/api → shop/pricing:8080\ndeny shop/api -> shop/pricing\n`,

@@ -126,13 +126,13 @@ describe('a change in a mesh', () => {
     const { first, review, check } = await changed(meshed('ambient'), [narrow], head, withObject(narrow))
     expect(first.code).toBe(0)
     expect((await check()).code).toBe(3)
-    await review('--deny', guarantee)
+    await review('--never', guarantee)
     expect((await check()).items).toMatchObject([{ title: `never ${guarantee}` }, { code: 'mesh-changed' }])
   })
 
   test('an AuthorizationPolicy that is not applied keeps a guarantee only in the files', async () => {
     const { review } = await changed(meshed('ambient'), [], [narrow], withObject(wide))
-    expect(guaranteeOf(await review('--deny', guarantee))).toBe('holds')
+    expect(guaranteeOf(await review('--never', guarantee))).toBe('holds')
     const { items } = await review('--from', './base')
     expect(items[0].facts[0]).toMatchObject({ kind: 'guarantee-violated', state: 'applied' })
   })
@@ -226,7 +226,7 @@ describe('a guarantee', () => {
     ['linkerd', 4143],
   ] as const)('about one port is violated by the tunnel of %s', async (kind, port) => {
     const { review, ask } = await closed(meshed(kind))
-    const { items } = await review('--deny', toDatabase)
+    const { items } = await review('--never', toDatabase)
     expect(items[0].facts[0]).toMatchObject({ kind: 'guarantee-violated', unisolated: [], mesh: { port } })
     expect((await ask('policy', 'reach', '* -> shop/db:5432')).out).toMatch(/shop\/api .*\nshop\/scraper /)
   })
@@ -239,7 +239,7 @@ describe('a guarantee', () => {
     ['waypoint', 'edge/* -> shop/db:9187', 'holds'],
   ] as const)('with %s, %s %s', async (kind, pattern, expected) => {
     const { review, ask } = await closed(meshed(kind))
-    expect(guaranteeOf(await review('--deny', pattern))).toBe(expected)
+    expect(guaranteeOf(await review('--never', pattern))).toBe(expected)
     expect((await ask('policy', 'reach', pattern)).code).toBe(expected === 'holds' ? 1 : 0)
   })
 
@@ -262,7 +262,7 @@ describe('a guarantee', () => {
     ['linkerd', toDatabase, 'unknown', server],
   ] as const)('with %s and a policy of the mesh, %s is %s', async (kind, pattern, expected, policy) => {
     const { review } = await closed(meshed(kind), withObject(policy))
-    expect(guaranteeOf(await review('--deny', pattern))).toBe(expected)
+    expect(guaranteeOf(await review('--never', pattern))).toBe(expected)
   })
 
   test('is unknown if a rule has a tunnel port, and the input does not show the enrollment', async () => {
@@ -310,16 +310,20 @@ test('a guarantee about labels needs an exception for the waypoint, and one for 
   const vault = { ...workload('shop/vault', 8, 8200), selector: { tier: 'secret' } }
   const { review, works } = recordShop(meshed('waypoint', { ...shop, workloads: [...shop.workloads, vault] }))
   const guarantee = 'shop/web -> shop/tier=secret:8200'
-  await review('--deny', guarantee)
+  await review('--never', guarantee)
   const { items } = await review('--allow', 'usual')
   const exceptions = items.flatMap(({ facts }) => facts.flatMap(({ exception }) => exception ?? []))
   expect(exceptions).toContain('shop/web -> shop/waypoint:1-65535')
-  await review('--deny', guarantee, ...exceptions.flatMap((one) => ['--except', one]))
+  await review('--never', guarantee, ...exceptions.flatMap((one) => ['--except', one]))
   const facts = (await review('--allow', 'usual')).items.flatMap((item) => item.facts)
   expect(facts.find(({ kind }) => kind === 'rule-against-guarantee').server).toMatch(
     /^a new pod in shop with app=\w+,tier=secret/,
   )
-  await review('--deny', guarantee, ...['api', 'db', 'web'].flatMap((name) => ['--except', `shop/web -> shop/${name}`]))
+  await review(
+    '--never',
+    guarantee,
+    ...['api', 'db', 'web'].flatMap((name) => ['--except', `shop/web -> shop/${name}`]),
+  )
   await review('--allow', 'usual')
   expect(shop.calls.filter((one) => !works(one))).toEqual([])
 })

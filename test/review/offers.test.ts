@@ -49,7 +49,7 @@ test('the recorded addresses of a name that keeps moving can be chosen, and keep
 
 test('a rule that would break a guarantee is not offered', async () => {
   const shop = shopWith(...rotating('pay.example.org'))
-  const item = itemOf(await shop.close('--deny', 'shop/* -> 99.0.0.0/8'), 'pay.example')
+  const item = itemOf(await shop.close('--never', 'shop/* -> 99.0.0.0/8'), 'pay.example')
   expect(item.choices.map(({ effect }) => effect.kind).sort()).toEqual(['allow-addresses', 'block-connections'])
   expect(item.evidence.join()).toContain('never shop/* -> 99.0.0.0/8')
 })
@@ -57,7 +57,7 @@ test('a rule that would break a guarantee is not offered', async () => {
 test('a rule that would violate a guarantee by more than the files do is not offered', async () => {
   const shop = shopWith(...rotating('pay.example.org'))
   await shop.close('--allow', 'shop/db -> 99.1.0.0/16:443')
-  const item = itemOf(await shop.review('--deny', 'shop/* -> 99.0.0.0/8'), 'pay.example')
+  const item = itemOf(await shop.review('--never', 'shop/* -> 99.0.0.0/8'), 'pay.example')
   expect(item.choices.map(({ effect }) => effect.kind)).not.toContain('allow-internet')
 })
 
@@ -73,7 +73,7 @@ test('the preview of an open namespace offers no rule against a guarantee', asyn
 
 test('a typed pattern whose rules would break a guarantee can only be removed', async () => {
   const shop = shopWith()
-  await shop.close('--deny', 'shop/web -> shop/db:22')
+  await shop.close('--never', 'shop/web -> shop/db:22')
   const decisions = 'policies/shop/portolan-decisions.txt'
   shop.write(decisions, `${shop.read(decisions)}allow shop/* -> shop/db:22\n`)
   const { choices, evidence } = (await shop.review()).items.find(({ code }) => code === 'pattern-denied')

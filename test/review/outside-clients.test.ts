@@ -200,7 +200,7 @@ test.each([
   const objects = JSON.parse(shop.read('objects.json'))
   objects.items.push(...shop.policies())
   shop.write('objects.json', JSON.stringify(objects))
-  expect(await shop.decide('--deny', pattern, ...flags)).toBeUndefined()
+  expect(await shop.decide('--never', pattern, ...flags)).toBeUndefined()
   const [guarantee] = shop.review.summary.patterns.guarantees
   expect([guarantee.state, guarantee.forwardedBy]).toEqual([state, state === 'applied' ? 'shop/web' : undefined])
 })

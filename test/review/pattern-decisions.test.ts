@@ -12,7 +12,7 @@ describe('--except', () => {
     const cluster = await closed()
     const specs = () => parsePolicies([policyText(cluster)]).map(({ spec }) => spec)
     const before = specs()
-    const { code, summary } = await cluster.review('--deny', anyone, '--except', ownTeam)
+    const { code, summary } = await cluster.review('--never', anyone, '--except', ownTeam)
     expect([code, specs()]).toEqual([0, before])
     expect(summary.patterns).toMatchObject({ guarantees: [{ status: 'holds', exceptions: [ownTeam] }], allowed: [] })
     expect(cluster.read(decisions)).toContain(`except ${ownTeam} | from="${anyone}"`)
@@ -21,9 +21,9 @@ describe('--except', () => {
 
   test('belongs to one guarantee, and a pull request that adds it says so', async () => {
     const { review, copyPolicies } = await closed()
-    await review('--deny', anyone, '--deny', '* -> payments/db')
+    await review('--never', anyone, '--never', '* -> payments/db')
     copyPolicies('base')
-    expect((await review('--deny', anyone, '--except', ownTeam)).items).toMatchObject([
+    expect((await review('--never', anyone, '--except', ownTeam)).items).toMatchObject([
       { title: 'never * -> payments/db' },
     ])
     expect((await review('--base', './base')).summary.patterns.narrowed).toMatchObject([
@@ -34,10 +34,20 @@ describe('--except', () => {
   test.each([
     [['--except', ownTeam], 'needs its guarantee before it'],
     [['--deny', '0123abcd', '--except', ownTeam], 'needs a guarantee'],
-    [['--deny', anyone, '--except', '* -> payments/*'], 'leaves nothing'],
+    [['--never', anyone, '--except', '* -> payments/*'], 'leaves nothing'],
   ])('%j is refused', async (words, message) => {
     expect(await statedCluster(shop).review(...words)).toMatchObject({ code: 2, err: expect.stringContaining(message) })
   })
+})
+
+test('--deny refuses a pattern, names the two decisions that it could mean, and writes nothing', async () => {
+  const cluster = await closed()
+  const before = [cluster.read(decisions), policyText(cluster)]
+  const { code, err } = await cluster.review('--deny', anyone)
+  expect(code).toBe(2)
+  expect(err).toContain("portolan policy block '*' payments/db:5432 DIR")
+  expect(err).toContain(`--never '${anyone}'`)
+  expect([cluster.read(decisions), policyText(cluster)]).toEqual(before)
 })
 
 describe('--remove with a connection', () => {
@@ -103,8 +113,8 @@ describe('with a directory for each namespace', () => {
 
   test('a pattern about several namespaces goes to the root, and later decisions of one namespace do not', async () => {
     const { review, filesWith } = await inDirectories()
-    await review('--deny', '* -> internet', '--deny', never, '--allow', '* -> 10.9.0.1:123')
-    await review('--deny', 'shop/web -> nodes')
+    await review('--never', '* -> internet', '--never', never, '--allow', '* -> 10.9.0.1:123')
+    await review('--never', 'shop/web -> nodes')
     expect(filesWith('* -> internet')).toEqual(['portolan-decisions.txt'])
     expect(filesWith(never)).toEqual(['dev/', 'payments/', ''].map((folder) => `${folder}portolan-decisions.txt`))
     expect(filesWith('-> nodes')).toEqual(['shop/portolan-decisions.txt'])

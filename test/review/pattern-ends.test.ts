@@ -19,7 +19,7 @@ test.each([
   ['the port of cluster DNS', 'other-name', 'shop/* -> kube-system/*:53/UDP', /kube-system/],
   ['a workload whose next replica a rule admits', 'next-replica', 'dev/* -> shop/db', /role=replica/],
 ])('a guarantee about %s is violated', async (_, name, pattern, server) => {
-  expect(violationOf(await open(name).decide('--deny', pattern)).example.server).toMatch(server)
+  expect(violationOf(await open(name).decide('--never', pattern)).example.server).toMatch(server)
 })
 
 test.each([
@@ -28,7 +28,7 @@ test.each([
   ['other-name-cilium', 'shop/* -> 10.99.0.0/16', 'holds'],
   ['other-name', 'shop/web -> unrecorded.example.com', 'unknown'],
 ])('in %s, the status of the guarantee %s is "%s"', async (name, pattern, status) => {
-  expect((await open(name).decide('--deny', pattern)).summary.patterns.guarantees).toMatchObject([{ status }])
+  expect((await open(name).decide('--never', pattern)).summary.patterns.guarantees).toMatchObject([{ status }])
 })
 
 test('without a record, a rule for a name may reach any range', async () => {
@@ -44,7 +44,7 @@ test.each([
     'policies/shop.yaml',
     read('policies/shop.yaml').replace('app: db, role: replica', `statefulset.kubernetes.io/pod-name: ${pod}`),
   )
-  expect(violationOf(await decide('--deny', 'dev/* -> shop/db')) !== undefined).toBe(isViolated)
+  expect(violationOf(await decide('--never', 'dev/* -> shop/db')) !== undefined).toBe(isViolated)
 })
 
 test.each([
@@ -103,7 +103,10 @@ test.each([
     'objects.yaml',
     `${read('objects.yaml')}\n---\n{apiVersion: v1, kind: Service, metadata: {name: front, namespace: shop}, spec: ${spec}}`,
   )
-  expect(await decide(`--${verb}`, pattern)).toMatchObject({ code: 2, err: expect.stringContaining(problem) })
+  expect(await decide(verb === 'deny' ? '--never' : '--allow', pattern)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining(problem),
+  })
   write('policies/portolan-decisions.txt', `${verb} ${pattern}\n`)
   const { code, items } = await decide()
   expect([code, items.find((item) => item.code === 'pattern-unmatched').facts[0].problem]).toEqual([
@@ -115,5 +118,5 @@ test.each([
 test('a range has the workload whose recorded pod was in it', async () => {
   const { decide, read, write } = open('other-name')
   write('objects.yaml', read('objects.yaml').replaceAll('10.244.2.90', '10.244.7.90'))
-  expect(violationOf(await decide('--deny', 'shop/api -> 10.244.2.0/24:5432')).example.server).toBe('shop/db')
+  expect(violationOf(await decide('--never', 'shop/api -> 10.244.2.0/24:5432')).example.server).toBe('shop/db')
 })

@@ -149,7 +149,7 @@ test('a kustomization with an uppercase name is reported', async () => {
 test('no file is written beside one whose name differs only in letter case', async () => {
   const { path, verdict } = await closedShop()
   renameSync(path('policies/shop/portolan-decisions.txt'), path('policies/shop/Portolan-Decisions.txt'))
-  expect(await verdict('--deny', 'shop/api -> shop/web')).toEqual(naming(2, 'rename Portolan-Decisions.txt'))
+  expect(await verdict('--never', 'shop/api -> shop/web')).toEqual(naming(2, 'rename Portolan-Decisions.txt'))
 })
 
 test('no directory is created beside one whose name differs only in letter case', async () => {

@@ -25,7 +25,7 @@ describe('a day on which nothing changed', () => {
     const { review } = await withStandingLists()
 
     expect((await review('applied.yaml', '-o', 'wide')).out).toContain('Still wide')
-    expect((await review('applied.yaml', '--deny', 'library/db -> internet')).out).toContain('Still wide')
+    expect((await review('applied.yaml', '--never', 'library/db -> internet')).out).toContain('Still wide')
   })
 
   test('lists the unused rules if they fail the job', async () => {

@@ -185,7 +185,7 @@ describe('a pattern with any value of a label', () => {
   test('is a guarantee that a rule for one value violates', async () => {
     const { allowEach, review } = changingPods(runsOf('sales', 'load'))
     await allowEach()
-    expect((await review('--deny', 'jobs/flow=* -> jobs/store')).codes).toContain('guarantee-violated')
+    expect((await review('--never', 'jobs/flow=* -> jobs/store')).codes).toContain('guarantee-violated')
   })
 
   test('matches the label that a Job gives its pods', async () => {

@@ -245,7 +245,7 @@ test('the DNS proxy is not offered against a guarantee', async () => {
   const shop = await reviewed({ platform: 'cilium', calls: [call('shop/web', 'kube-system/kube-dns', 53)] })
   const codes = () => shop.review.items.map(({ code }) => code)
   expect(codes()).toContain('dns-proxy-offered')
-  await shop.decide('--deny', 'shop/web -> kube-system/*:53/UDP')
+  await shop.decide('--never', 'shop/web -> kube-system/*:53/UDP')
   expect(codes()).not.toContain('dns-proxy-offered')
 })
 
@@ -264,21 +264,21 @@ test('a connection whose rule would break a guarantee for a new pod is not usual
   const primary = { ...db, name: 'primary', subnet: 3, selector: { role: 'primary' } }
   const shop = await reviewed({ workloads: [web, db, primary], calls: [call('shop/web', 'shop/db', 5432)] })
   const [guarantee, title] = ['shop/role=primary -> shop/db:5432', 'shop/web → shop/db:5432']
-  await shop.decide('--deny', guarantee)
+  await shop.decide('--never', guarantee)
   await shop.decide('--allow', 'usual')
   expect(choiceOf(shop, title, 'allow')).toBeUndefined()
   const exception = 'shop/web -> shop/db:5432'
   const { id, facts } = shop.review.items.find((item) => item.title === title)
   expect(await shop.decide('--allow', id)).toContain(guarantee)
   expect(facts).toContainEqual({ kind: 'new-pod-against-guarantee', guarantee, exception })
-  await shop.decide('--deny', guarantee, '--except', exception)
+  await shop.decide('--never', guarantee, '--except', exception)
   await shop.decide(...choiceOf(shop, title, 'allow').args)
   expect(shop.review.items.map((item) => item.title)).not.toContain(title)
 })
 
 test('a guarantee about another value of the label that a rule tests leaves its connection usual', async () => {
   const shop = await reviewed({ calls: [call('shop/web', 'shop/db', 5432)] })
-  await shop.decide('--deny', 'shop/app=db -> shop/*')
+  await shop.decide('--never', 'shop/app=db -> shop/*')
   expect(choiceOf(shop, 'shop/web → shop/db:5432', 'allow')).toBeDefined()
 })
 
@@ -334,7 +334,7 @@ test('the id of blocked DNS lookups restores them in a namespace that has only i
 test('a declared call against a guarantee is not part of the item of its unseen server', async () => {
   const declared = { ...call('shop/web', 'shop/db', 5432), days: [], setting: 'DB_URL' }
   const shop = await reviewed({ calls: [call('shop/web', 'office', 443), declared] })
-  await shop.decide('--deny', 'shop/web -> shop/db')
+  await shop.decide('--never', 'shop/web -> shop/db')
   expect(await shop.decide(...choiceOf(shop, 'Deployment shop/db', 'allow').args)).toBeUndefined()
   expect(shop.review.summary.patterns.guarantees).toMatchObject([{ status: 'holds' }])
   expect(choiceOf(shop, 'shop/web → shop/db:5432', 'deny')).toBeDefined()

@@ -55,7 +55,7 @@ test('a command that decides nothing writes nothing, and the first write adopts 
   await review('--allow', 'usual')
   expect(existsSync(path(access))).toBe(false)
   const policy = read('shop.db-deployment.networkpolicy.yaml')
-  await review('--deny', 'shop/db -> internet')
+  await review('--never', 'shop/db -> internet')
   expect(read('portolan-access.txt')).toMatch(/^wait shop\/web -> shop\/db:5432 .* owner=front/m)
   expect(read('shop.db-deployment.networkpolicy.yaml')).toBe(policy)
   expect(titlesOf(await review(), 'rule-exceeds')).toEqual([])

@@ -46,8 +46,8 @@ describe('a repository', () => {
 
   test('a guarantee is judged without an assumed default deny, and is stored', async () => {
     const { review } = repository(closed)
-    expect(await review('--deny', 'shop/web -> shop/db')).toMatchObject(ending(3, 'holds'))
-    await review('--deny', 'shop/web -> internet')
+    expect(await review('--never', 'shop/web -> shop/db')).toMatchObject(ending(3, 'holds'))
+    await review('--never', 'shop/web -> internet')
     expect(await review()).toMatchObject(ending(1, '1 guarantee is violated'))
   })
 
@@ -178,7 +178,7 @@ describe('the statements of a review', () => {
     `apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {namespace: flux-system, name: ${name}}\nspec: {path: ${path}, sourceRef: {kind: GitRepository, name: flux-system}}\n`
 
   test('the headline says that the guarantees hold, and which direction is closed', async () => {
-    const { out } = await repository(closed).review('--deny', 'shop/web -> shop/db')
+    const { out } = await repository(closed).review('--never', 'shop/web -> shop/db')
     expect(out.replaceAll(/\s+/g, ' ')).toContain(
       '1 guarantee holds. Namespace shop has a default deny only for ingress.',
     )
@@ -188,7 +188,7 @@ describe('the statements of a review', () => {
     const { write, review } = repository(closed)
     write('head/cluster/sync.yaml', flux('other', './other'))
     write('head/other/pay.yaml', deployment('pay/api'))
-    const { out } = await review('--deny', 'shop/web -> shop/db')
+    const { out } = await review('--never', 'shop/web -> shop/db')
     expect(out).toMatch(/1 guarantee cannot be tested.*Cause +no Flux Kustomization/s)
   })
 

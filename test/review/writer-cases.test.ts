@@ -200,7 +200,7 @@ describe('a repository of 0.11.0', () => {
     const [before, access] = [policies(), read('policies/portolan-access.txt')]
     const first = await review()
     expect([first.written, read('policies/portolan-access.txt')]).toEqual([[], access])
-    const second = await review('--deny', 'shop/db -> 10.99.0.0/16')
+    const second = await review('--never', 'shop/db -> 10.99.0.0/16')
     expect([second.err, second.status]).toEqual(['', first.status])
     expect(read('policies/portolan-access.txt')).toMatch(/^format 3$/m)
     expect(idsIn(read('policies/portolan-access.txt'))).toEqual(idsIn(access))

@@ -222,7 +222,7 @@ async function stateGuarantee(
     session.log.push(`echo '${line.trim()}' >> policies/portolan-decisions.txt`)
     appendFileSync(session.path('policies/portolan-decisions.txt'), line)
     if ((await session.decide()) !== undefined) session.editDecisions((text) => text.replace(line, ''))
-  } else await session.decide('--deny', pattern, ...(exception ? ['--except', exception] : []))
+  } else await session.decide('--never', pattern, ...(exception ? ['--except', exception] : []))
   const { opened, closed } = differenceOf(session, before, session.closedAccess())
   const isStated = statedMatcherOf(session)
   refute('guarantee-changes-access', pattern, closed[0] ?? opened.find((probe) => !isStated(probe)))

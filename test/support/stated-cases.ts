@@ -33,7 +33,7 @@ export async function guarded(sketch = market) {
   const cluster = statedCluster(sketch)
   // Every review then reads this one file.
   cluster.write(decisions, '# Decisions\n')
-  await cluster.close('--deny', never, '--reason', 'card data')
+  await cluster.close('--never', never, '--reason', 'card data')
   cluster.copyPolicies('base')
   return cluster
 }

@@ -1,9 +1,11 @@
 /** The flags that decide items, with the reason that belongs to each. */
 
 import { type Command, Option } from 'commander'
-import { badArgument } from '#base/failure'
+import { badArgument, type Failure } from '#base/failure'
+import { shellCommand } from '#base/shell-command'
 import type { AnswerVerb } from '#policies/items/choices'
-import { parsePattern } from '#policies/patterns/parse-pattern'
+import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
+import { anyArrow } from '#policies/patterns/typed-text'
 import { wordOfGroup } from '#policies/plans/choose-groups'
 import { wordOfReprint } from '#policies/plans/reprint-word'
 import type { GivenDecision } from '#query/review/given-decisions'
@@ -24,7 +26,7 @@ export function addDecisionOptions(command: Command): () => readonly GivenDecisi
     command.on(`option:${verb}`, (text: string) => words.push({ verb, text }))
   }
   add('allow', 'id|usual|all|tested|pattern', 'Add the rules of an item or a PATTERN, or accept an item; may repeat')
-  add('deny', 'id|pattern', 'Block an item. With a PATTERN, it is the same as --never; may repeat')
+  add('deny', 'id', 'Block the connections of an item; may repeat')
   add('never', 'pattern', 'State a guarantee: an assertion that every review tests. It blocks nothing; may repeat')
   add('enforce', 'pattern', 'State a guarantee, and write cluster-wide deny policies for it; may repeat')
   add('ask', 'id', 'Keep an item working for 30 days, and list it for its owner; may repeat')
@@ -74,9 +76,26 @@ function decisionOf(verb: AnswerVerb | 'group' | 'enforce' | 'never' | 'reprint'
     parsePattern(text, '--never')
     return { verb: 'deny', id: text }
   }
+  if (verb === 'deny' && looksLikePattern(text)) throw refuseDeniedPattern(text)
   if (verb === 'reprint') return { verb: 'allow', id: wordOfReprint(text) }
   if (verb === 'group') return { verb: 'allow', id: wordOfGroup(text) }
   return verb === 'enforce' ? { verb: 'deny', id: text, isEnforced: true } : { verb, id: text }
+}
+
+/** A pattern could mean either of two decisions, and only one of them blocks traffic. */
+function refuseDeniedPattern(text: string): Failure {
+  const [client = '', server] = text.split(anyArrow).map((end) => end.trim())
+  const [ends, pattern] =
+    server === undefined
+      ? ['CLIENT SERVER[:PORT]', 'PATTERN']
+      : [shellCommand`${client} ${server}`, shellCommand`${text}`]
+  return badArgument(
+    [
+      '--deny takes the id of an item, and not a pattern.',
+      `To block these connections, run: portolan policy block ${ends} DIR`,
+      `To state a guarantee, which is tested and blocks nothing, use: --never ${pattern}`,
+    ].join('\n'),
+  )
 }
 
 function withException(decision: GivenDecision | undefined, pattern: string): GivenDecision {

@@ -67,13 +67,14 @@ export function choosePatterns(
     (choices[verb] ?? [])
       .filter((word) => isPattern(verb, word) && !removesDenyPolicies(verb, word))
       .map((word) => {
-        const option = verb === 'deny' && choices.enforce?.includes(word) ? '--enforce' : `--${verb}`
+        const guaranteeOption = choices.enforce?.includes(word) ? '--enforce' : '--never'
+        const option = verb === 'deny' ? guaranteeOption : `--${verb}`
         const chosen = resolve(assessment, verb, stored.get(word)?.pattern ?? parsePattern(word, option), option)
         return { ...chosen, reason: chosen.reason ?? choices.reasons?.get(word) }
       }),
   )
   for (const [verb, others] of [
-    ['deny', deny],
+    ['never', deny],
     ['remove', remove],
   ] as const) {
     const both = others.find(({ text }) => allow.some((one) => one.text === text))
@@ -85,8 +86,8 @@ export function choosePatterns(
   )
   const except = Object.entries(choices.except ?? {}).flatMap(([word, texts]) => {
     if (!isPattern('deny', word) || !choices.deny?.includes(word))
-      throw badRequest(`--except needs a guarantee, and ${word} is not the pattern of a --deny`)
-    const guarantee = stored.get(word)?.pattern ?? parsePattern(word, '--deny')
+      throw badRequest(`--except needs a guarantee, and ${word} is not the pattern of a --never`)
+    const guarantee = stored.get(word)?.pattern ?? parsePattern(word, '--never')
     return texts
       .map((text) => resolveException(assessment, guarantee, parsePattern(text, '--except')))
       .map((one) => stored.get(one.id) ?? { ...one, reason: choices.reasons?.get(word) })

@@ -200,11 +200,11 @@ describe('an unseen workload', () => {
 
   test('is seen if it ran and was captured, and a gap in its capture keeps the status unknown', () => {
     const run = [{ from: at('2026-12-19T00:00:00'), until: at('2026-12-19T01:00:00') }]
-    const history = (uncaptured: typeof run) =>
+    const history = (gaps: typeof run) =>
       directory({
         history: {
           since: 0,
-          workloads: [{ kind: 'CronJob', name: 'settle', namespace: 'pay', captured: run, uncaptured }],
+          workloads: [{ kind: 'CronJob', name: 'settle', namespace: 'pay', captured: run, gaps }],
         },
       })
     ready({ flows, directory: history([]) })

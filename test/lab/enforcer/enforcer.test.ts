@@ -162,7 +162,7 @@ describeLab('the enforcer of the lab', () => {
       expect(await decide('--enforce', guarantee, ...first)).toEqual([kept, kept])
       expect(await connects(server, clients[2].ip, 80, 30)).toBe(true)
       const widened = `${kept} guest:81`
-      expect(await decide('--deny', guarantee, '--except', 'other/* -> shop/server:81')).toEqual([widened, widened])
+      expect(await decide('--never', guarantee, '--except', 'other/* -> shop/server:81')).toEqual([widened, widened])
       expect(await decide('--remove', guarantee)).toEqual([everything, everything])
     })
 

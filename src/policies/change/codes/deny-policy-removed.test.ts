@@ -75,7 +75,7 @@ test('a new namespace of a glob fails until --enforce is repeated', async () => 
 
 test('the rewrite for an exception passes', async () => {
   const { reviewChange, review } = await enforced()
-  await review('--deny', guarantee, '--except', 'dev/tests -> payments/api:8080')
+  await review('--never', guarantee, '--except', 'dev/tests -> payments/api:8080')
   expect(await reviewChange()).toMatchObject({ code: 0, summary: { patterns: { narrowed: [{ guarantee }] } } })
 })
 

@@ -29,6 +29,6 @@ describe('what only the other cluster has', () => {
 
   test('is not offered if it would become an exception to a guarantee of this cluster', async () => {
     const { like } = await afterStaging([toGateway], answers, [])
-    expect(tableOf(await like('--allow', 'usual', '--deny', '* -> pay/*'), 'elsewhere')).toEqual({})
+    expect(tableOf(await like('--allow', 'usual', '--never', '* -> pay/*'), 'elsewhere')).toEqual({})
   })
 })

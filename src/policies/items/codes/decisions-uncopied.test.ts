@@ -37,7 +37,7 @@ test('one choice writes the missing copies, and the status stays the same', asyn
 test('a decision updates the copies of its ends, without its reason', async () => {
   const { review, root } = await copiedCluster()
   const before = copyIn(root, 'data')
-  const after = await review('--deny', 'sandbox/* -> shop/orders', '--reason', 'a private remark')
+  const after = await review('--never', 'sandbox/* -> shop/orders', '--reason', 'a private remark')
   expect(copyIn(root, 'sandbox')).toContain('deny sandbox/* -> shop/orders\n')
   expect(copyIn(root, 'shop')).toContain('deny sandbox/* -> shop/orders\n')
   expect(copyIn(root, 'shop')).not.toContain('private')
@@ -48,7 +48,7 @@ test('a decision writes the first copy of its ends, and of no other namespace', 
   const { review, root } = closedCluster()
   await review()
   expect(['data', 'sandbox', 'shop'].flatMap((name) => copyIn(root, name) ?? [])).toEqual([])
-  const after = await review('--deny', 'sandbox/* -> shop/orders')
+  const after = await review('--never', 'sandbox/* -> shop/orders')
   expect(copyIn(root, 'sandbox')).toContain('deny sandbox/* -> data/*\n')
   expect([copyIn(root, 'data'), situationIn(after).missing]).toEqual([undefined, ['data']])
 })
@@ -56,7 +56,7 @@ test('a decision writes the first copy of its ends, and of no other namespace', 
 test('a decision with -n reaches the copy at its other end', async () => {
   const { review, root, objects } = await copiedCluster()
   const input = ['--flows', caseFile('base'), ...objects]
-  await runWords(['policy', 'review', root, '-n', 'sandbox', ...input, '--deny', 'sandbox/* -> shop/orders'])
+  await runWords(['policy', 'review', root, '-n', 'sandbox', ...input, '--never', 'sandbox/* -> shop/orders'])
   expect(copyIn(root, 'shop')).toContain('deny sandbox/* -> shop/orders\n')
   expect(situationIn(await review())).toBeUndefined()
 })

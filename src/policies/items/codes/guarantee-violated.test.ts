@@ -34,7 +34,7 @@ test('a pod that only can take the labels of a rule violates it', async () => {
 test('the example for an end outside the cluster names a present workload', async () => {
   const { review } = await guarded()
   await review('--allow', 'shop/* -> 203.0.114.0/24:443')
-  const { items } = await review('--deny', 'shop/app=web -> internet')
+  const { items } = await review('--never', 'shop/app=web -> internet')
   expect(items.map(({ facts }) => facts[0].example)).toEqual([
     { client: 'shop/web', server: '203.0.114.0/24', ports: 'TCP 443' },
   ])
@@ -43,7 +43,7 @@ test('the example for an end outside the cluster names a present workload', asyn
 test('the fix names the open namespace of the example, and closing that keeps the guarantee', async () => {
   const { review, print } = statedCluster(market)
   await review('--start', 'shop', '--start', 'payments', '--allow', 'usual')
-  const { items } = await review('--deny', '* -> internet:22')
+  const { items } = await review('--never', '* -> internet:22')
   expect(items.find(({ code }) => code === 'guarantee-violated').facts[0].openNamespaces).toEqual(['dev'])
   expect((await print()).out).toContain('dev is open, so close it with -A --start dev')
   expect((await review('--start', 'dev', '--allow', 'usual')).codes).not.toContain('guarantee-violated')

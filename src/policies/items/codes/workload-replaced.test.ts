@@ -21,7 +21,7 @@ async function closedShop() {
   const { items } = await cluster.review('--start', 'all')
   const idOf = (server: string): string => items.find(({ title }) => title.endsWith(server)).id
   await cluster.close('--ask', idOf('mail:25'), '--deny', idOf('0.9:22'), '--allow', 'all')
-  await cluster.review('--deny', 'shop/api -> internet')
+  await cluster.review('--never', 'shop/api -> internet')
   return cluster
 }
 
