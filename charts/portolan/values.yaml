@@ -14,8 +14,7 @@ networkPolicy:
   enabled: false
 
 tokens:
-  # A Secret with the keys read, ingest and admin. By default the chart generates one and keeps it across upgrades.
-  # Set this if you render the chart without cluster access (helm template, Argo CD).
+  # A Secret with the keys read, ingest and admin. By default the tokens are generated once, and kept across upgrades.
   existingSecret: ""
 
 agent:

@@ -6,6 +6,15 @@
 {{- .Values.tokens.existingSecret | default (printf "%s-tokens" (include "portolan.name" .)) -}}
 {{- end -}}
 
+{{/*
+A render without a cluster, as by helm template or Argo CD, cannot look up the present tokens. New ones would lock out
+each pod that restarts, so such a render leaves the Secret empty, and the broker fills it once.
+Whoever may create the chart's roles may list Services, and with a cluster even an empty list is a map with fields.
+*/}}
+{{- define "portolan.brokerCreatesTokens" -}}
+{{- if not .Values.tokens.existingSecret }}{{ if not (lookup "v1" "Service" "default" "") }}true{{ end }}{{ end -}}
+{{- end -}}
+
 {{- define "portolan.brokerUrl" -}}
 http{{ if .Values.broker.tls.existingSecret }}s{{ end }}://{{ include "portolan.name" . }}-broker.{{ .Release.Namespace }}.svc:{{ int .Values.broker.service.port }}
 {{- end -}}

@@ -4,9 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { badArgument, Failure } from '#base/failure'
-import { parseIp } from '#base/ip'
-import { parsePrefix } from '#base/prefix'
-import { type Certificate, readCertificate } from '#broker/auth/certificate'
 import {
   buildTokenRegistry,
   type ConfiguredToken,
@@ -22,14 +19,14 @@ import { limitCompilerMemory } from '#broker/store/engines/compiler-memory'
 import { openStore } from '#broker/store/open-store'
 import type { Store } from '#broker/store/store'
 import { gather } from '#cli/options'
-import type { ClusterClient } from '#sources/cluster/client'
 import type { ObjectFeed } from '#sources/object-feed'
 import type { CommandContext, ExitCode } from '../command'
-import { type ObjectFlags, selectsLiveCluster } from '../input/read-inputs-objects'
+import { selectsLiveCluster } from '../input/read-inputs-objects'
 import type { Io } from '../io'
 import { addFromOption } from '../options'
 import { openFeed } from '../ui/open-feed'
 import { version } from '../version'
+import { type AccessFlags, addAccessOptions, certificateOf, connectClusterFor, readTokenSecret } from './access-options'
 import { type ChosenDatabase, chooseDatabase, type DatabaseFlags, defaultDataDirectory } from './choose-database'
 import { readToken } from './read-token'
 import { parseListenAddress, waitForInterrupt } from './serving'
@@ -82,7 +79,7 @@ export function addBroker(program: Command, { io, end }: CommandContext): void {
         .default('info'),
     )
     .action(async (flags: BrokerFlags) => {
-      const authCluster = await connectAuthCluster(io, flags)
+      const authCluster = flags.kubernetesAuth && (await connectClusterFor(io, flags, '--kubernetes-auth'))
       const objects = await openObjects(io, flags)
       try {
         end(await runBroker(io, flags, { objects, authCluster }))
@@ -121,7 +118,11 @@ async function runBroker(
   const listen = parseListenAddress(flags.listen)
   const log = openLog(io.err, flags.logLevel)
   const { settings, warnings } = readSettings(process.env, flagsOf(flags))
-  const tokens = buildTokenRegistry([...tokensOfEnvironment(process.env), ...tokensOfFlags(flags)])
+  const tokens = buildTokenRegistry([
+    ...tokensOfEnvironment(process.env),
+    ...tokensOfFlags(flags),
+    ...(await readTokenSecret(io, flags)),
+  ])
   for (const warning of [...warnings, ...tokens.warnings]) log.warn(warning)
   requireAuthOffLoopback({ listen, tokens, authCluster, isInsecure: flags.insecure === true })
   const certificate = certificateOf(flags)
@@ -208,42 +209,4 @@ function startLine(url: string, { name }: ChosenDatabase, { engine }: Store): st
   const kind = engine === 'postgres' ? 'PostgreSQL ' : ''
   // Programs parse this startup line to learn the port, so its wording must not change.
   return `portolan broker ${version} answers on ${url} (API at ${url}/docs); database: ${kind}${name}\n`
-}
-
-type AccessFlags = ObjectFlags & {
-  readonly tlsCertFile?: string
-  readonly tlsKeyFile?: string
-  readonly trustProxy?: readonly string[]
-  readonly kubernetesAuth?: true
-}
-
-/** The broker's options for TLS, proxies and Kubernetes tokens. */
-function addAccessOptions(command: Command): Command {
-  return command
-    .option('--tls-cert-file <file>', 'Serve HTTPS with this PEM certificate, reloaded when it changes')
-    .option('--tls-key-file <file>', 'PEM private key of the certificate')
-    .option('--trust-proxy <cidr>', 'Use X-Forwarded-For from this IP or CIDR for rate limits (repeatable)', addProxy)
-    .option('--kubernetes-auth', 'Accept Kubernetes tokens and authorize them with RBAC')
-}
-
-function addProxy(text: string, before: readonly string[] = []): readonly string[] {
-  if ((parseIp(text) ?? parsePrefix(text)) !== undefined && !/\/0+$/.test(text)) return [...before, text]
-  throw new InvalidArgumentError("Specify the proxy's IP, or a CIDR narrower than /0.")
-}
-
-function certificateOf({ tlsCertFile, tlsKeyFile }: AccessFlags): Certificate | undefined {
-  if (tlsCertFile !== undefined && tlsKeyFile !== undefined) return readCertificate(tlsCertFile, tlsKeyFile)
-  if (tlsCertFile === undefined && tlsKeyFile === undefined) return undefined
-  throw badArgument('--tls-cert-file and --tls-key-file must be used together')
-}
-
-async function connectAuthCluster(io: Io, flags: AccessFlags): Promise<ClusterClient | undefined> {
-  if (flags.kubernetesAuth === undefined) return undefined
-  const { connectCluster } = await import('#sources/cluster/client')
-  const client = await connectCluster({ ...flags, environment: process.env, say: (message) => io.err(`${message}\n`) })
-  if (client !== undefined) return client
-  throw new Failure(
-    'cluster.bad-config',
-    '--kubernetes-auth found no cluster; set KUBECONFIG, or run in a pod with a service account',
-  )
 }

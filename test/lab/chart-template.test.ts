@@ -1,0 +1,52 @@
+/** The chart as Argo CD deploys it: rendered without a cluster, and rendered again for each sync. */
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { chartPath, startComponent } from './chart'
+import { readSecret } from './container'
+import { describeLab } from './describe-lab'
+import { eventually } from './eventually'
+import { type Lab, startLab } from './lab'
+
+let lab: Lab
+
+const render = () =>
+  lab.hub.run(['helm', 'template', 'portolan', chartPath, '-n', 'portolan', '--set=broker.readCluster=false'])
+const readTokens = () =>
+  Promise.all(['read', 'ingest', 'admin'].map((key) => readSecret(lab, 'portolan', 'portolan-tokens', key)))
+
+describeLab('the chart under helm template', () => {
+  beforeAll(async () => {
+    lab = await startLab({ nodes: [{ name: 'node-a' }] })
+    await lab.addNamespace('portolan')
+  })
+  afterAll(() => lab?.stop())
+
+  test('keeps its tokens through a second render and a restart, so a pod that starts later can report', async () => {
+    const first = await render()
+    await lab.apply(first)
+    const broker = await startComponent(lab, 'broker')
+    await lab.waitForProxies(broker.pod.ip)
+    const tokens = await readTokens()
+    expect(new Set(tokens.filter((token) => token.length >= 40)).size).toBe(3)
+
+    const second = await render()
+    await lab.apply(second)
+    await startComponent(lab, 'controller')
+    const url = `http://127.0.0.1:${await broker.pod.forward(8090)}/api/v1/services`
+    const headers = { authorization: `Bearer ${tokens[0]}` }
+    await eventually('the report of the controller', async () =>
+      (await (await fetch(url, { headers })).text()).includes('portolan-broker'),
+    )
+    expect((await fetch(url)).status).toBe(401)
+    expect(second).toBe(first)
+
+    await broker.stop()
+    await broker.start()
+    expect(await readTokens()).toEqual(tokens)
+  })
+
+  test('gives the broker no access to a Secret if Helm has a cluster', async () => {
+    const manifest = await lab.hub.run(['helm', 'install', 'other', chartPath, '--dry-run=server'])
+    expect(manifest).toContain('BROKER_TOKEN_ADMIN')
+    expect(manifest).not.toContain('[secrets]')
+  })
+})
