@@ -86,11 +86,13 @@ async function measureSecondQuestion(directory: string): Promise<number> {
     return (user + system) / 1e6
   }
   try {
-    const [url] = /http:\S+\//.exec(String(await once(child.stdout, 'data'))) ?? []
+    const [, url, token] = /(http:\S+\/)#token=(\S+)/.exec(String(await once(child.stdout, 'data'))) ?? []
     const times: number[] = []
     for (const team of [9, 10, 11, 12]) {
       const before = await cpuSeconds()
-      const response = await fetch(`${url}api/v1/dependency?to=team-${team}/app-3`)
+      const response = await fetch(`${url}api/v1/dependency?to=team-${team}/app-3`, {
+        headers: { authorization: `Bearer ${token}` },
+      })
       const text = await response.text()
       if (JSON.parse(text).status !== 'ok') throw new Error(`portolan ui answered: ${text}`)
       times.push((await cpuSeconds()) - before)

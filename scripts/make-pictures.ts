@@ -13,7 +13,7 @@ async function withServer(args: readonly string[], visit: (url: string) => Promi
   })
   try {
     for await (const line of createInterface(server.stdout)) {
-      const url = /http:\/\/[\d.:]+/.exec(line)?.[0]
+      const url = /http:\/\/[\d.:]+(\/#token=\S+)?/.exec(line)?.[0]
       if (url !== undefined) return await visit(url)
     }
     throw new Error(`portolan ${args[0]} ended before it printed its URL.`)

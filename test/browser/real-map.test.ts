@@ -46,14 +46,14 @@ afterAll(async () => {
 })
 
 test('the map opens whole, with namespace frames and ports', async () => {
-  const { page } = await open(ui.url, { viewport: { width: 1366, height: 768 } })
+  const { page } = await open(ui.pageUrl(), { viewport: { width: 1366, height: 768 } })
   await expectWholeMap(page)
   expect((await page.locator('.group text').allTextContents()).sort()).toEqual(Object.keys(calls).sort())
   expect(await page.locator('.pill').count()).toBeGreaterThan(20)
 })
 
 test('on a phone, a pasted log gets an answer for each error, and stays out of every URL', async () => {
-  const { page, requests } = await open(`${ui.url}/path`, { viewport: { width: 390, height: 800 } })
+  const { page, requests } = await open(ui.pageUrl('/path'), { viewport: { width: 390, height: 800 } })
   const refused = 'Get "http://vault.data/v1?token=hunter2": dial tcp vault.data:80: connect: connection refused'
   await page
     .getByLabel('Target or error text')

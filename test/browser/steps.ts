@@ -51,7 +51,15 @@ export async function startServer(...args: string[]) {
     child.kill('SIGINT')
     return (await closed)[0]
   }
-  return { url, stop, output: () => out + err }
+  const token = /#token=(\S+)/.exec(out)?.[1]
+  return {
+    url,
+    stop,
+    output: () => out + err,
+    /** The URL of a page of `portolan ui`, with the token that it has printed. */
+    pageUrl: (path = '/') => `${url}${path}#token=${token}`,
+    get: (path: string) => fetch(`${url}${path}`, { headers: { authorization: `Bearer ${token}` } }),
+  }
 }
 
 export const button = (scope: Page | Locator, name: string | RegExp) => scope.getByRole('button', { name, exact: true })

@@ -19,7 +19,7 @@ afterAll(async () => {
 })
 
 test('without flows the map opens on the declared dependencies, with one layout in every window', async () => {
-  const { page } = await open(ui.url)
+  const { page } = await open(ui.pageUrl())
   await edgesOf(page).toContain('shop/catalog to shop/db: 5432/TCP allowed')
   const places = () => page.locator('.card').evaluateAll((cards) => cards.map((card) => card.getAttribute('transform')))
   const before = await places()
@@ -34,7 +34,7 @@ test('without flows the map opens on the declared dependencies, with one layout 
 })
 
 test('the map of what policy allows follows changes to the files', async () => {
-  const { page } = await open(ui.url)
+  const { page } = await open(ui.pageUrl())
   await button(page, 'Allowed').click()
   await edgesOf(page).toContain('shop/web to shop/db: 5432/TCP allowed')
   expect(await button(page, /report to .*db:/).count()).toBe(0)
@@ -64,9 +64,7 @@ test('the map of what policy allows follows changes to the files', async () => {
   await link(page, 'Traffic').click()
   await button(page, 'Allowed').click()
   rmSync(join(directory, 'policies.yaml'))
-  await expect
-    .poll(async () => (await fetch(`${ui.url}/api/v1/map?mode=allowed`)).text(), patiently)
-    .toContain('any-workload')
+  await expect.poll(async () => (await ui.get(`/api/v1/map?mode=allowed`)).text(), patiently).toContain('any-workload')
   await page.reload()
   await edgesOf(page).toContain('any-workload to shop/db: all ports allowed')
   await link(page, 'Flows').click()
@@ -74,7 +72,7 @@ test('the map of what policy allows follows changes to the files', async () => {
 })
 
 test('dropped manifests are analyzed without an API request', async () => {
-  const { page, requests } = await open(`${ui.url}/path`)
+  const { page, requests } = await open(ui.pageUrl('/path'))
   await page.getByLabel('Source').waitFor()
   const text = ['cluster', 'ingress', 'policies']
     .map((name) => readFileSync(`samples/demo/${name}.yaml`, 'utf8'))
@@ -96,7 +94,7 @@ test('an iptables-save file is traced rule by rule, and an unusable file is name
     ['bin/portolan.js', 'iptables', '--from', 'samples/demo', '--node', 'node-a'],
     { stdio: 'pipe' },
   )
-  const { page } = await open(`${ui.url}/path?source=10.244.1.10&target=10.96.0.50:5432`)
+  const { page } = await open(ui.pageUrl('/path?source=10.244.1.10&target=10.96.0.50:5432'))
   await page.getByLabel('Open files').setInputFiles({ name: 'node.save', mimeType: 'text/plain', buffer })
   await textOf(page.getByRole('region', { name: 'Verdict' })).toContain('100% of connections go to 10.244.2.20:5432')
   await button(page, /KUBE-SEP/)
@@ -107,6 +105,13 @@ test('an iptables-save file is traced rule by rule, and an unusable file is name
     .getByLabel('Open files')
     .setInputFiles({ name: 'notes.txt', mimeType: 'text/plain', buffer: Buffer.from('hello') })
   await textOf(page.getByRole('main')).toContain('notes.txt cannot be used')
+})
+
+test('another user of the machine, who lacks the printed token, gets no data', async () => {
+  expect((await fetch(`${ui.url}/api/v1/checks`)).status).toBe(401)
+  expect((await ui.get('/api/v1/checks')).status).toBe(200)
+  const { page } = await open(ui.url)
+  await textOf(page.getByRole('main')).toContain('open the whole URL')
 })
 
 test('the command listens only on loopback', () => {
@@ -122,7 +127,7 @@ test('the command listens only on loopback', () => {
 })
 
 test('the Path page lets the user choose a datapath, and its errors name form fields instead of flags', async () => {
-  const { page } = await open(`${ui.url}/path?source=shop/deploy/web&target=shop/svc/catalog:80`)
+  const { page } = await open(ui.pageUrl('/path?source=shop/deploy/web&target=shop/svc/catalog:80'))
   await page.getByLabel('Datapath').selectOption('nftables')
   await button(page, 'Explain').click()
   await textOf(page.getByRole('region', { name: 'Verdict' })).toContain('for the nftables datapath')

@@ -19,7 +19,7 @@ describeLab('portolan ui with a kubeconfig', () => {
   async function start(kubeconfig: string) {
     const ui = await startServer('ui', '--kubeconfig', kubeconfig)
     onTestFinished(async () => expect(await ui.stop()).toBe(0))
-    return async (path: string) => (await fetch(`${ui.url}/api/v1/${path}`)).json()
+    return async (path: string) => (await ui.get(`/api/v1/${path}`)).json()
   }
   const webToDb = 'path?source=default/web&to=default/db:5432'
 

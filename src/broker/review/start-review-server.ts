@@ -1,11 +1,9 @@
 /** The server of `policy review --web`. It can write to a checkout, so it trusts only its own page, with this run's token. */
 
-import { randomBytes } from 'node:crypto'
 import type { NetworkMap } from '#query/map/network-map'
 import { MapRecord, ServerRecord } from '#wire/map-record'
 import type { App } from '../app'
-import { isLoopbackName } from '../auth/access'
-import { buildTokenRegistry, scopesByTokenFlag } from '../auth/tokens'
+import { createRunGuard } from '../auth/run-guard'
 import { buildServer } from '../build-server'
 import { closeServer, listenWithFallbackPort, openPort } from '../http/open-port'
 import { sendProblem } from '../http/send-problem'
@@ -34,10 +32,7 @@ const address = '127.0.0.1'
 /** The proof of a large cluster takes longer than a broker's requests may. */
 const requestTimeoutSeconds = 900
 
-/**
- * Starts the server of `--web` with a new token.
- * The token is in the fragment of `url`, which a browser sends to no server.
- */
+/** Starts the server of `--web`. `url` has its token. */
 export async function startReviewServer({
   desk,
   answers,
@@ -45,11 +40,7 @@ export async function startReviewServer({
   server,
   log,
 }: ReviewServerOptions): Promise<{ readonly url: string; readonly stop: () => Promise<void> }> {
-  const token = randomBytes(24).toString('base64url')
-  const guard = {
-    tokens: buildTokenRegistry([{ source: 'the token of this run', value: token, scopes: scopesByTokenFlag.admin }]),
-    hostsAllowed: isLoopbackName,
-  }
+  const { guard, token } = createRunGuard()
   const settings = { ...readSettings({}).settings, requestTimeoutSeconds }
   const app = await buildServer({ settings, guard, log, version: server.version, allowedOrigins: [] }, (routes) => {
     refuseOtherOrigins(routes)

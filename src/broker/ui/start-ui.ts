@@ -2,8 +2,7 @@
 
 import { printEndpoint } from '#base/ip'
 import type { ObjectFeed } from '#sources/object-feed'
-import { isLoopbackName } from '../auth/access'
-import { buildTokenRegistry } from '../auth/tokens'
+import { createRunGuard } from '../auth/run-guard'
 import { buildServer } from '../build-server'
 import { systemClock } from '../clock'
 import { closeServer, type ListenAddress, openPort } from '../http/open-port'
@@ -20,6 +19,7 @@ type UiOptions = {
   readonly addLogs?: AddLogs | undefined
 }
 
+/** `url` has the token of this run. */
 export async function startUi({
   listen,
   objects,
@@ -27,13 +27,13 @@ export async function startUi({
   log,
   addLogs,
 }: UiOptions): Promise<{ readonly url: string; readonly stop: () => Promise<void> }> {
-  const guard = { tokens: buildTokenRegistry([]), hostsAllowed: isLoopbackName }
+  const { guard, token } = createRunGuard()
   const app = await buildServer(
     { settings: readSettings({}).settings, guard, log, version, allowedOrigins: [] },
     (routes) => addUiRoutes(routes, { objects, version, clock: systemClock, addLogs }),
   )
   // The first page needs the whole check, which takes seconds for thousands of workloads.
-  await app.inject('/api/v1/map?mode=declared')
+  await app.inject({ url: '/api/v1/map?mode=declared', headers: { authorization: `Bearer ${token}` } })
   const port = await openPort(app, listen)
-  return { url: `http://${printEndpoint(listen.address, port)}`, stop: () => closeServer(app) }
+  return { url: `http://${printEndpoint(listen.address, port)}/#token=${token}`, stop: () => closeServer(app) }
 }

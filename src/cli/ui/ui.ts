@@ -41,7 +41,7 @@ export function addUi(program: Command, { io, end }: CommandContext): void {
       const { address, port } = parseListenAddress(flags.listen ?? defaultListen)
       if (!isLoopbackAddress(address)) {
         throw badArgument(
-          `--listen ${flags.listen}: portolan ui has no authentication and listens only on loopback; use 127.0.0.1:${port}, or run portolan broker with tokens`,
+          `--listen ${flags.listen}: portolan ui has no TLS, so it listens only on loopback; use 127.0.0.1:${port}, or run portolan broker with tokens`,
         )
       }
       const objects = await openFeed(io, flags)
@@ -59,7 +59,7 @@ export function addUi(program: Command, { io, end }: CommandContext): void {
           })
         const server = await (flags.listen === undefined ? listenWithFallbackPort(port, start) : start(port))
         const interrupted = waitForInterrupt()
-        io.out(`Portolan UI for ${objects.name}: ${server.url}/\nPress Ctrl-C to stop.\n`)
+        io.out(`Portolan UI for ${objects.name}: ${server.url}\nPress Ctrl-C to stop.\n`)
         await interrupted
         await server.stop()
       } finally {

@@ -33,7 +33,7 @@ export function setToken(token: string | null): void {
   void queryClient.resetQueries()
 }
 
-/** `policy review --web` and `ui --broker` print a URL with the token in its fragment, which must not stay in the browser's history. */
+/** `policy review --web` and `ui` print a URL with the token in its fragment, which must not stay in the browser's history. */
 export function takeTokenFromUrl(): void {
   const token = location.hash.startsWith('#token=') ? new URLSearchParams(location.hash.slice(1)).get('token') : null
   if (!token) return

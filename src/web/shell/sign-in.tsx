@@ -17,7 +17,8 @@ export function SignIn(): ReactNode {
         </label>
         <p className="muted">Use a token with read access. It stays in this browser tab until you close it.</p>
         <p className="muted">
-          For <code>portolan policy review --web</code>, open the whole URL that the running command has printed.
+          For <code>portolan ui</code> and <code>portolan policy review --web</code>, open the whole URL that the
+          running command has printed.
         </p>
         <button type="submit" className="button primary">
           Sign in

@@ -17,7 +17,7 @@ export async function expectAnswersOfCli(kubeconfig: string): Promise<void> {
   onTestFinished(async () => void (await ui.stop()))
   const browser = await launchChromium()
   onTestFinished(() => browser.close())
-  const { page, errors, requests } = await visit(browser, `${ui.url}/path`)
+  const { page, errors, requests } = await visit(browser, ui.pageUrl('/path'))
   for (const [words, hop] of questions) {
     const compare = async (): Promise<void> => {
       const { verdict } = JSON.parse((await run(['explain', ...words, '-o', 'json', '--kubeconfig', kubeconfig])).out)
