@@ -1,10 +1,13 @@
 import { execFileSync, spawn } from 'node:child_process'
 import {
+  chmodSync,
+  chownSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   truncateSync,
   writeFileSync,
@@ -95,6 +98,23 @@ test('an interrupted database initialization is repeated, but a damaged database
   expect(await allFlows(again)).toEqual([])
   expect(readdirSync(/moved to (\S+),/.exec(again.notices[0] ?? '')?.[1] ?? '')).toContain('base')
   await again.close()
+})
+
+test('other users cannot enter a data directory, whether it is new, of an earlier run, or a volume of theirs', async () => {
+  const data = join(dir, 'private')
+  const modesAfterOpening = async () => {
+    await (await openStore({ data })).close()
+    return [data, join(data, 'pg_wal'), join(data, 'base')].map((path) => statSync(path).mode & 0o777)
+  }
+  const openUp = () => execFileSync('chmod', ['-R', 'go+rX', data])
+  expect(await modesAfterOpening()).toEqual([0o700, 0o700, 0o700])
+  openUp()
+  expect(await modesAfterOpening()).toEqual([0o700, 0o700, 0o700])
+  if (process.getuid?.() !== 0) return
+  openUp()
+  chownSync(data, 65_534, 65_534)
+  chmodSync(data, 0o777)
+  expect(await modesAfterOpening()).toEqual([0o777, 0o700, 0o700])
 })
 
 test('a data directory that contains unrelated files is neither written to nor moved', async () => {

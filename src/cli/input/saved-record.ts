@@ -55,7 +55,7 @@ export async function saveRecord(
   const draftOf = (name: string): string => join(directory, `${name}.partial`)
   await pipeline(
     printLines(readWholeLines(broker, '/api/v1/connections?remembered=true')),
-    createWriteStream(draftOf(flowsName)),
+    createWriteStream(draftOf(flowsName), { mode: 0o600 }),
   )
   const index: RecordIndex = {
     format: 1,
@@ -68,7 +68,7 @@ export async function saveRecord(
     workloads: await broker.getJson('/api/v1/workloads', WorkloadList),
     namespaces: await broker.getJson('/api/v1/namespaces', NamespaceList),
   }
-  writeFileSync(draftOf(recordIndexName), JSON.stringify(index))
+  writeFileSync(draftOf(recordIndexName), JSON.stringify(index), { mode: 0o600 })
   for (const name of [recordIndexName, flowsName]) renameSync(draftOf(name), join(directory, name))
 }
 

@@ -1,4 +1,13 @@
-import { mkdtempSync, readdirSync, rmSync, symlinkSync, truncateSync } from 'node:fs'
+import {
+  chmodSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -48,4 +57,15 @@ test('the spool refuses a report while its disk and memory limits are both excee
   spool.shift()
   expect(spool.push('d', 1)).toBe(true)
   expect(drain(spool)).toEqual(['b', 'd'])
+})
+
+test.runIf(process.platform !== 'win32').each([
+  ['only the spool', [], 0o700],
+  ['other files', ['notes.txt'], 0o755],
+])('an existing directory becomes private only if it is the spool alone: %s', (_, names, mode) => {
+  const { directory, open } = setUp()
+  chmodSync(directory, 0o755)
+  for (const name of names) writeFileSync(join(directory, name), '')
+  open().push('{}', 1)
+  expect(statSync(directory).mode & 0o777).toBe(mode)
 })

@@ -5,6 +5,7 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { errorMessageOf, Failure } from '#base/failure'
 import { tryRemoveFile } from '#sources/optional-files'
 import { join } from '#system/paths'
+import { restrictToOwner } from '#system/private-path'
 import type { CaptureHealth } from '../capture-health'
 
 export type Spool = {
@@ -100,14 +101,15 @@ export function openSpool(
 function listFiles(directory: string): readonly (Entry & { readonly position: number })[] {
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 })
-    return readdirSync(directory)
-      .sort()
-      .flatMap((name) => {
-        const match = fileName.exec(name)
-        if (match === null) return []
-        const content = join(directory, name)
-        return { content, bytes: onDisk(statSync(content).size), position: Number(match[1]), flows: Number(match[2]) }
-      })
+    const names = readdirSync(directory).sort()
+    // The kubelet creates a host path with the mode 755. A directory with other content is not the agent's to change.
+    if (names.every((name) => fileName.test(name) || name.startsWith('hubble'))) restrictToOwner(directory)
+    return names.flatMap((name) => {
+      const match = fileName.exec(name)
+      if (match === null) return []
+      const content = join(directory, name)
+      return { content, bytes: onDisk(statSync(content).size), position: Number(match[1]), flows: Number(match[2]) }
+    })
   } catch (error) {
     throw new Failure(
       'usage.bad-argument',

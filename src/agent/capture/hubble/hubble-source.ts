@@ -77,7 +77,7 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
       const position = JSON.stringify(follower.position())
       if (positionFile === undefined || position === committed) return
       try {
-        writeFileSync(`${positionFile}.new`, position)
+        writeFileSync(`${positionFile}.new`, position, { mode: 0o600 })
         renameSync(`${positionFile}.new`, positionFile)
         committed = position
       } catch {

@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { errorMessageOf, Failure } from '#base/failure'
 import { dirname, join, resolve, resolveLinks } from '#system/paths'
+import { restrictToOwner } from '#system/private-path'
 import { type DirectoryLock, lockDirectory } from './directory-lock'
 import { openEmbedded } from './embedded-engine'
 import type { Engine } from './engine'
@@ -27,14 +28,16 @@ export async function openDirectory(given: string, resetsUnreadable: boolean): P
   let lock: DirectoryLock | undefined
   try {
     if (!existsSync(given)) {
-      mkdirSync(given, { recursive: true })
+      mkdirSync(given, { recursive: true, mode: 0o700 })
       await syncDirectory(dirname(resolve(given)))
     }
     const directory = resolveLinks(given)
     refuseForeign(directory)
+    restrictToOwner(directory)
     makeRoomToStart(directory)
     lock = lockDirectory(directory)
     const { engine, notices } = await openLocked(directory, resetsUnreadable)
+    for (const name of databaseFiles(directory)) restrictToOwner(join(directory, name))
     // This creates the reserve.
     engine.volume?.problem()
     return { engine: { ...engine, close: () => engine.close().finally(lock?.release) }, notices }
@@ -89,7 +92,7 @@ async function openLocked(directory: string, resetsUnreadable: boolean): Promise
       throw new Failure('database-refused', `${problem}. ${advice}`, error)
     }
     const aside = join(directory, `unreadable-${new Date().toISOString().replaceAll(/[:.]/g, '-')}`)
-    mkdirSync(aside)
+    mkdirSync(aside, { mode: 0o700 })
     for (const name of databaseFiles(directory)) renameSync(join(directory, name), join(aside, name))
     return {
       engine: await create(directory),
