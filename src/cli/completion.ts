@@ -31,7 +31,7 @@ export function addCompletion(program: Command, { io }: CommandContext): void {
         // A cluster that does not answer must not block the shell.
         const timer = setTimeout(() => process.exit(0), maxWaitMs)
         const found = await (await import('./complete-names'))
-          .completeNames(names, words)
+          .completeNames(io, names, words)
           .finally(() => clearTimeout(timer))
         io.out(found.map((name) => `${name}\n`).join(''))
       },

@@ -38,8 +38,7 @@ export async function runPortolan(argv: readonly string[], streams: Io): Promise
     const words = withoutIdleHelp(program, expandBareBroker(withOwnSamples(io, resolved))).map(withKubectlSpelling)
     if (words[0] !== 'help') shortenHelp(program)
     program.hook('preAction', async (_, action) => {
-      // A backup needs the admin token, and a broker that is found in the cluster gets only its read token.
-      if (action.opts().broker !== localBroker || !namesNoBroker(resolved) || action.name() === 'backup') return
+      if (action.opts().broker !== localBroker || !namesNoBroker(resolved)) return
       endDiscovery = (await import('./broker/discover-broker')).allowDiscovery(io, action.opts())
     })
     await program.parseAsync(expandHelp(words), { from: 'user' })

@@ -27,8 +27,8 @@ export const diagnosisFindings = {
   'flow.handshakes-only': {
     severity: 'info',
     meaning:
-      'Some flows come from an older agent, from Hubble, or from a node whose network plugin bypasses the capture hook. They show only whether connections open or, with an agent of 0.3.0, how their first request went.',
-    fix: 'Upgrade older agents. With Hubble or such a plugin, use the metrics of the applications for the rest.',
+      'Some flows come from Hubble, or from a node whose network plugin bypasses the capture hook. They show only whether connections open.',
+    fix: 'Use the metrics of the applications for the rest.',
   },
   'flow.late-reports': {
     severity: 'info',

@@ -47,7 +47,7 @@ export const outlierKinds = ['backend', 'client', 'node'] as const
 /** The counts cover the latest run of failures. If the kind is `lossy`, they are segments and retransmissions. */
 export type DependencyHealth = {
   readonly state: HealthState
-  /** The grade that every command and the alerts use. Absent from brokers up to 0.3.0. */
+  /** The grade that every command and the alerts use. */
   readonly severity?: Severity
   /** Why the failures count as a fault. */
   readonly basis?: (typeof failureBases)[number]

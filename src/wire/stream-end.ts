@@ -1,9 +1,9 @@
 /**
  * The last line of a stream of JSON lines. A proxy can end its response normally although the broker's was cut short,
- * so only the body can prove that it is whole. A client requests the line, because released clients would read it as a row.
+ * so only the body can prove that it is whole. A client requests the line, because other programs would read it as a row.
  */
 
-/** For the Accept header. Brokers up to 0.12.0 ignore the parameter. */
+/** For the Accept header. */
 export const linesWithEnd = 'application/x-ndjson; end=true'
 
 export function acceptsEndLine(accept: string | undefined): boolean {

@@ -2,6 +2,7 @@ import { createServer as createHttpServer, type RequestListener } from 'node:htt
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import Type from 'typebox'
 import { afterEach, describe, expect, test } from 'vitest'
+import { printEndLine } from '#wire/stream-end'
 import { openBrokerClient } from '../../src/cli/broker/broker-client'
 import { readBrokerDirectory } from '../../src/cli/broker/broker-directory'
 import { brokerErrorOf, withOtherScheme } from '../../src/cli/broker/broker-errors'
@@ -97,7 +98,9 @@ test.each([
 
 test('validates each directory line against its schema', async () => {
   const broker = await answering(({ url }, response) =>
-    response.writeHead(url === '/api/v1/server' ? 404 : 200).end(url === '/api/v1/pods' ? '{"namespace":"a"}\n' : ''),
+    response
+      .writeHead(url === '/api/v1/server' ? 404 : 200)
+      .end(url === '/api/v1/pods' ? '{"namespace":"a"}\n' : printEndLine(0)),
   )
   await expect(readBrokerDirectory(openBrokerClient({ broker }))).rejects.toThrow(
     `the response from ${broker}/api/v1/pods is not from a Portolan broker: name is missing; check --broker`,

@@ -131,14 +131,12 @@ test.each([
   ['null', 'null'],
   ['unrelated JSON', '{"hello":"world"}\n'],
 ])('another kind of server gives a clear error, not an internal one: %s', async (_, body) => {
-  const server = await listen((path, response) =>
-    response.writeHead(path === '/api/v1/server' ? 404 : 200).end(path.startsWith('/api/v1/pods') ? body : ''),
-  )
+  const server = await listen((path, response) => response.writeHead(path === '/api/v1/server' ? 404 : 200).end(body))
   for (const line of ['generate networkpolicy -A --broker', audit]) {
     const { out, err, code } = await run(`${line} ${server.url}`)
     expect({ out, code }).toEqual({ out: '', code: 2 })
     expect(err).toMatch(
-      /^portolan: the response from http:.*\/api\/v1\/pods is not from a Portolan broker: .+; check --broker$/m,
+      /^portolan: the response from http:.*\/api\/v1\/services\S* is not from a Portolan broker: .+; check --broker$/m,
     )
   }
   server.close()

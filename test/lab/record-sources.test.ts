@@ -13,6 +13,12 @@ import { type Lab, startLab } from './lab'
 const forwardToSocket = `net.createServer((client) => stream.pipeline(client, net.connect(process.argv[1]), client, () => {}))
   .listen(4245)`
 
+/** Another user's process on the default port, which prints the token of each request. */
+const listenOnDefaultPort = `http.createServer((request, response) => {
+  console.log('request with', request.headers.authorization)
+  response.writeHead(401).end()
+}).listen(8090, '127.0.0.1', () => console.log('listening'))`
+
 let lab: Lab
 let kubelets: KubeletApi
 
@@ -177,5 +183,34 @@ describeLab('a cluster without the shop', () => {
     )
     await install('second')
     expect(await run('status')).toEqual(refusal('has several brokers'))
+  })
+
+  test('a listener on the default port gets no token, and does not replace the broker of the cluster', async () => {
+    const listener = lab.hub.spawn([process.execPath, '-e', listenOnDefaultPort])
+    await expect.poll(listener.stdout).toContain('listening')
+    const withToken = async (words: string[], env = {}) => {
+      const running = lab.hub.spawn([...portolan, ...words], {
+        input: '',
+        cwd: lab.directory,
+        env: { PORTOLAN_TOKEN: 'of-the-user', ...env },
+      })
+      return [await running.ended, running.output().replace(/\s+/g, ' ')]
+    }
+    expect(await withToken(['status'])).toEqual(refusal('add --broker http://127.0.0.1:8090'))
+    await lab.hub.run(['helm', 'uninstall', 'second', '-n', 'second'])
+    expect(await withToken(['flows'])).toEqual([
+      0,
+      expect.stringContaining('using the broker portolan/portolan-broker'),
+    ])
+    expect(listener.stdout()).not.toContain('request')
+
+    const noCluster = { KUBECONFIG: '/dev/null' }
+    for (const words of [['status'], ['backup', 'saved'], ['check', '--broker']])
+      expect(await withToken(words, noCluster)).toEqual(refusal('only to a broker that you name'))
+    await withToken(['completion', 'bash', '--names', 'services', '--', 'portolan', 'top'], noCluster)
+    expect(listener.stdout()).not.toContain('of-the-user')
+    await withToken(['status', '--broker', 'http://127.0.0.1:8090'])
+    await expect.poll(listener.stdout).toContain('Bearer of-the-user')
+    await listener.stop()
   })
 })

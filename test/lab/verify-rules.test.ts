@@ -129,7 +129,7 @@ describeLab('policy verify on a cluster with rules', () => {
 
     const { status, output } = await verify('-n', 'team')
 
-    expect([status, output]).toEqual([0, expect.stringContaining('A broker of 0.12.0 or earlier can raise an alert')])
+    expect([status, output]).toEqual([0, expect.stringContaining('In namespace team: two NetworkPolicies')])
     expect(output).toContain('Namespaces No default deny: default No default deny, in the platform: kube-node-lease')
     const resources = { requests: { cpu: '10m', memory: '16Mi' }, limits: { cpu: '100m', memory: '128Mi' } }
     expect(pods().map(({ spec }) => spec.containers[0].resources)).toEqual(Array(6).fill(resources))

@@ -5,6 +5,8 @@ import type { AddressInfo } from 'node:net'
 import { loadAll } from 'js-yaml'
 import { expect, onTestFinished, test } from 'vitest'
 import { openPolicies } from '#sources/policies/open-policies'
+import { printEndLine } from '#wire/stream-end'
+import { version } from '../../src/cli/version'
 import { flowsOf, objectsOf } from '../support/cluster-sketch'
 import { policy } from '../support/review'
 import { statedCluster } from '../support/stated-cluster'
@@ -12,14 +14,24 @@ import { statedCluster } from '../support/stated-cluster'
 const sketch = { workloads: ['shop/web', 'shop/db'], calls: [['shop/web', 'shop/db', 8080]] } as const
 const objects = { isLive: true, items: loadAll(objectsOf(sketch)).filter(Boolean), gaps: [] }
 
+function whole(text: string): string {
+  const rows = text.split('\n').filter(Boolean)
+  return [...rows.map((row) => `${row}\n`), printEndLine(rows.length)].join('')
+}
+
 /** Reviews through a broker that has these responses, by the last part of their path. */
 async function reviewThrough(responses: Record<string, readonly [number, object]>) {
   const all = {
     server: [200, { hasObjects: true, isSample: false }],
     objects: [200, objects],
-    services: [200, ''],
-    pods: [200, ''],
-    connections: [200, flowsOf(sketch)],
+    version: [200, { broker: version }],
+    services: [200, whole('')],
+    pods: [200, whole('')],
+    workloads: [200, { items: [] }],
+    namespaces: [200, { items: [] }],
+    agents: [200, { items: [] }],
+    memory: [200, { now: Date.parse('2027-01-01T00:00:00Z') * 1000, pods: [] }],
+    connections: [200, whole(flowsOf(sketch))],
     ...responses,
   }
   const server = createServer(({ url = '' }, response) => {
@@ -39,6 +51,13 @@ test.each([
 ])('the review ends if the request for the %s gets %d', async (path, status) => {
   const result = await reviewThrough({ [path]: [status, { detail: 'the request timed out' }] })
   expect(result).toMatchObject({ code: 2, out: '', err: expect.stringContaining('the request timed out') })
+})
+
+test('a broker of an earlier release ends the review with one message, which has its version', async () => {
+  expect(await reviewThrough({ version: [200, { broker: '0.12.0' }] })).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(/^portolan: the broker at \S+ has version 0\.12\.0, .*; upgrade the broker\n$/),
+  })
 })
 
 test('without the permission to read the objects, the review goes on and says so', async () => {

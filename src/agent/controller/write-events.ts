@@ -27,7 +27,7 @@ export function writeEvents(
 
   async function readWanted(): Promise<readonly WantedEvent[]> {
     const { status, text } = await send(broker, '/api/v1/policy-events', { problem: currentProblem()?.slice(0, 1000) })
-    // The broker is older than 0.8.0, or has no cluster objects.
+    // The broker has no cluster objects.
     if (status === 404) return []
     const body = parseJsonOrUndefined(text)
     if (status !== 200 || !Check(WantedEvents, body)) throw rejection(status, text)

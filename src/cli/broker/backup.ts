@@ -8,7 +8,7 @@ import { type VerifiedBackup, verifyBackup } from '#broker/store/backup/read-bac
 import { syncDirectory } from '#broker/store/engines/sync-files'
 import { dirname } from '#system/paths'
 import type { CommandContext } from '../command'
-import { addBrokerOptions, type BrokerFlags, openBrokerClient } from './broker-client'
+import { addBrokerOptions, type BrokerFlags, openBackupClient } from './broker-client'
 
 export function addBackup(program: Command, { io, end }: CommandContext): void {
   const command = program
@@ -29,7 +29,7 @@ async function download(file: string, flags: BrokerFlags): Promise<VerifiedBacku
   try {
     await writeFile(partial, '', { mode: 0o600, flag: 'wx' })
     try {
-      await writeFile(partial, await openBrokerClient(flags).getStream('/api/v1/backup', 'application/gzip'), {
+      await writeFile(partial, await openBackupClient(flags).getStream('/api/v1/backup', 'application/gzip'), {
         flush: true,
       })
       const backup = await verifyBackup(partial)

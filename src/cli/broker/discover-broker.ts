@@ -1,13 +1,13 @@
 /**
- * Leads the default URL to the broker of the kubeconfig's cluster. A broker on this machine comes first, unless the user has
- * named a cluster: that port can be forwarded to any other.
+ * Leads the default URL to the broker of the kubeconfig's cluster. Any user of the machine can listen on the default port,
+ * so that listener is used only if there is no cluster or the cluster has no broker, and it never gets a token.
  */
 
 import { connect } from 'node:net'
 import { Failure } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
 import { localBroker } from '#cli/bare-broker'
-import type { ClusterOptions } from '#sources/cluster/kubeconfig'
+import type { ChosenCluster, ClusterOptions } from '#sources/cluster/kubeconfig'
 import type { ForwardedBroker } from '#sources/pods/forward-broker'
 import { type Io, sayTo } from '../io'
 
@@ -49,8 +49,9 @@ export async function discoverBroker(url: string): Promise<ForwardedBroker | und
   return url === localBroker ? current?.find() : undefined
 }
 
-export function isDiscovered(url: string): boolean {
-  return url === localBroker && current?.found !== undefined
+/** Whether this URL is only the default, and the user has named no broker. */
+export function isUnnamed(url: string): boolean {
+  return url === localBroker && current !== undefined
 }
 
 /** Names the broker that answers for this URL, once a request has been sent to it. */
@@ -61,7 +62,7 @@ export function nameOfBroker(url: string): string {
 
 /** The option that gives a later command the same broker. */
 export function printBrokerOption(url: string): string {
-  return isDiscovered(url) ? '--broker' : shellCommand`--broker ${url}`
+  return isUnnamed(url) ? '--broker' : shellCommand`--broker ${url}`
 }
 
 async function searchCluster(
@@ -69,35 +70,49 @@ async function searchCluster(
   flags: ClusterOptions,
   cleanups: (() => void)[],
 ): Promise<FoundBroker | undefined> {
-  const hasLocalBroker = !(await isRefused(new URL(localBroker)))
-  if (hasLocalBroker && (flags.context ?? flags.kubeconfig) === undefined) return undefined
   const { chooseCluster } = await import('#sources/cluster/kubeconfig')
-  const absent = `no broker answers at ${localBroker}`
+  const hasListener = async (): Promise<boolean> => !(await isRefused(new URL(localBroker)))
+  let search: { readonly context: string; readonly found: ForwardedBroker | undefined }
   try {
     const chosen = await chooseCluster(flags, process.env)
     if (chosen === undefined) return undefined
-    const [{ openClusterSession }, { clientOfSession }, { forwardBroker }] = await Promise.all([
-      import('#sources/cluster/login'),
-      import('#sources/cluster/client'),
-      import('#sources/pods/forward-broker'),
-    ])
-    const session = openClusterSession(chosen, { environment: process.env, say: sayTo(io), now: Date.now })
-    cleanups.push(session.close)
-    const found = await forwardBroker(session, clientOfSession(session, chosen.namespace))
-    if (found === undefined)
-      throw new Failure(
-        'broker.unreachable',
-        `context ${chosen.context} has none installed; record with portolan record, install the Helm chart, or pass a URL to --broker`,
-      )
-    cleanups.unshift(found.close)
-    io.err(`note: using the broker ${found.service} of context ${chosen.context}\n`)
-    return { ...found, context: chosen.context }
+    search = { context: chosen.context, found: await forwardBrokerOf(io, chosen, cleanups) }
   } catch (error) {
     if (!(error instanceof Failure)) throw error
-    if (!hasLocalBroker) throw new Failure('broker.unreachable', `${absent}, and ${error.message}`, error)
-    io.err(`note: using the broker at ${localBroker}, which can be that of another cluster, because ${error.message}\n`)
-    return undefined
+    const other = (await hasListener())
+      ? `\nTo use the broker on this machine instead, add --broker ${localBroker}`
+      : ''
+    throw new Failure('broker.unreachable', `cannot find the broker of your cluster: ${error.message}${other}`, error)
   }
+  const { context, found } = search
+  if (found !== undefined) {
+    io.err(`note: using the broker ${found.service} of context ${context}\n`)
+    return { ...found, context }
+  }
+  if (!(await hasListener()))
+    throw new Failure(
+      'broker.unreachable',
+      `no broker answers at ${localBroker}, and context ${context} has none installed; record with portolan record, install the Helm chart, or pass a URL to --broker`,
+    )
+  io.err(`note: using the broker at ${localBroker}, because context ${context} has none installed\n`)
+  return undefined
+}
+
+async function forwardBrokerOf(
+  io: Io,
+  chosen: ChosenCluster,
+  cleanups: (() => void)[],
+): Promise<ForwardedBroker | undefined> {
+  const [{ openClusterSession }, { clientOfSession }, { forwardBroker }] = await Promise.all([
+    import('#sources/cluster/login'),
+    import('#sources/cluster/client'),
+    import('#sources/pods/forward-broker'),
+  ])
+  const session = openClusterSession(chosen, { environment: process.env, say: sayTo(io), now: Date.now })
+  cleanups.push(session.close)
+  const found = await forwardBroker(session, clientOfSession(session, chosen.namespace))
+  if (found !== undefined) cleanups.unshift(found.close)
+  return found
 }
 
 function isRefused({ hostname, port }: URL): Promise<boolean> {

@@ -5,7 +5,7 @@ import { FlowRecord } from '#wire/flow-record'
 import { AddressRecord, OwnershipRecord, PodOwnerRecord } from '#wire/owner-record'
 import { listPageSchema } from '#wire/schema-parts'
 import { type BrokerFlags, openBrokerClient } from '../broker/broker-client'
-import { isDiscovered } from '../broker/discover-broker'
+import { isUnnamed } from '../broker/discover-broker'
 
 export function openRecordReader(flags: BrokerFlags): RecordReader {
   const { url, getJson } = openBrokerClient(flags)
@@ -17,7 +17,7 @@ export function openRecordReader(flags: BrokerFlags): RecordReader {
   }
   return {
     get url() {
-      return isDiscovered(url) ? '' : url
+      return isUnnamed(url) ? '' : url
     },
     address: (address, at, port) =>
       getJson(

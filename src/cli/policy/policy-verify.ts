@@ -71,7 +71,6 @@ function describePlan({ namespace, nodes, image, createsServices, expiredNamespa
   const onNode = createsServices ? 'two pods and a Service' : 'two pods'
   const objects = `two NetworkPolicies, and ${onNode} for ${nodes.length === 1 ? '' : 'each of '}${pluralize(nodes.length, 'node')}`
   const leftovers = `It also deletes what an earlier test has left: ${joinWithLimit(expiredNamespaces)}`
-  const alerts = 'None from the broker of this release. A broker of 0.12.0 or earlier can raise an alert.'
   return [
     [
       'Creates',
@@ -85,7 +84,6 @@ function describePlan({ namespace, nodes, image, createsServices, expiredNamespa
       'None. The pods meet the Pod Security level restricted, and call only each other.',
       'The policies select only these pods.',
     ],
-    ...(namespace !== undefined || createsServices ? [['Alerts', alerts] as const] : []),
     [
       'Cleanup',
       namespace === undefined

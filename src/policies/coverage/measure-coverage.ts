@@ -67,7 +67,7 @@ export function measureCoverage(sources: CoverageSources): Coverage {
       identity.kind === 'pod' && identity.namespace === namespace ? { ...identity, ...times } : [],
     ),
   )
-  // An earlier broker reports its gaps only as findings. Those without an object concern a whole file.
+  // A record without the history of its agents has its gaps only as findings. Those without an object concern a whole file.
   const reported = groupBy(
     history?.agents || exported ? [] : [namespace, undefined].flatMap((key) => captureGaps.get(key) ?? []),
     ({ object }) =>

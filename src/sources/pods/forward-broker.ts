@@ -85,7 +85,7 @@ async function listBrokers(client: ClusterClient): Promise<readonly ApiObject[]>
 
 function severalBrokersFailure({ context }: ClusterClient, services: readonly ApiObject[]): Failure {
   const lines = [
-    `context ${context} has several brokers. Forward a port to one, and put its read token in PORTOLAN_TOKEN:`,
+    `context ${context} has several brokers. Forward a port to one, put its read token in PORTOLAN_TOKEN, and pass its URL to --broker:`,
     ...services.map(({ metadata, spec }) => {
       const port = Number(recordsIn(recordOf(spec).ports)[0]?.port)
       return `  kubectl -n ${metadata.namespace} port-forward service/${metadata.name} 8090:${port}`
