@@ -16,6 +16,8 @@ export default defineConfig([
     outDir: 'dist/library',
     format: 'esm',
     platform: 'neutral',
+    // On this platform, the bundler would otherwise find only the packages that have `exports`.
+    inputOptions: { resolve: { mainFields: ['module', 'main'] } },
     target: 'es2023',
     tsconfig: 'tsconfig.pure.json',
     dts: { incremental: false },

@@ -1,4 +1,5 @@
 /** Suggests the known name that a mistyped one probably means. */
+import { distance } from 'fastest-levenshtein'
 import { compareText } from './text'
 
 /** Returns `; did you mean NAME?`, or undefined if no name is close. Letter case is ignored. */
@@ -19,20 +20,10 @@ export function closestNames(typed: string, names: Iterable<string>): readonly s
   return [...closest].slice(0, 3)
 }
 
-/** The number of insertions, deletions, replacements and transpositions between two strings. Without `countsSwaps`, a transposition is two edits. */
-export function editDistance(a: string, b: string, { countsSwaps = true } = {}): number {
-  let [older, previous] = [[] as number[], Array.from({ length: b.length + 1 }, (_, at) => at)]
-  for (let i = 1; i <= a.length; i++) {
-    const row = [i]
-    for (let j = 1; j <= b.length; j++) {
-      const isSwap = countsSwaps && i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]
-      const replace = (previous[j - 1] ?? 0) + Number(a[i - 1] !== b[j - 1])
-      row.push(
-        Math.min(replace, (previous[j] ?? 0) + 1, (row[j - 1] ?? 0) + 1, isSwap ? (older[j - 2] ?? 0) + 1 : replace),
-      )
-    }
-    older = previous
-    previous = row
-  }
-  return previous[b.length] ?? 0
+/** The number of insertions, deletions and replacements between two names. Two swapped letters at their first difference are one edit. */
+export function editDistance(a: string, b: string): number {
+  let at = 0
+  while (at < a.length && a[at] === b[at]) at++
+  const isSwap = at + 1 < a.length && a[at] === b[at + 1] && a[at + 1] === b[at]
+  return isSwap ? Math.min(distance(a, b), 1 + editDistance(a.slice(at + 2), b.slice(at + 2))) : distance(a, b)
 }

@@ -18,8 +18,9 @@ import type { RawRecord } from '#objects/manifests/text/raw-object'
 import type { Gap } from '#objects/model/gap'
 import { type NodeSnapshot, snapshotFormat } from '#objects/model/node-snapshot'
 import { basename, dirname, join, relative } from '#system/paths'
-import { detectArchiveFormat, isGzip } from './decode-text'
+import { archiveFormatOf } from './decode-text'
 import { listDirectory } from './list-directory'
+import { isGzip } from './peek-stream'
 import { archiveMembersOf, progressFromOptions, readPath, readText, requireTextContent } from './read-text'
 
 export const archiveIndexName = 'portolan-archive'
@@ -185,7 +186,7 @@ async function stateMembersOf(path: string): Promise<Iterable<Member> | AsyncIte
   }
   if (stats?.isFile() !== true) return []
   const head = await buffer(createReadStream(path, { end: 511 }))
-  const format = detectArchiveFormat(head)?.format
+  const format = archiveFormatOf(head)
   if (format === 'tar' || isGzip(head)) return tarMembers(path, isGzip(head))
   if (format !== 'zip') return []
   const members = await archiveMembersOf(await readPath(path, {}, progressFromOptions({})), stateMember)

@@ -42,7 +42,7 @@ function findNearest(wanted: string, names: readonly string[]): string | undefin
   const max = Math.max(1, Math.floor(stemOf(wanted).length / 4))
   const near = sorted.map((name) => ({
     name,
-    distance: editDistance(stemOf(name), stemOf(wanted), { countsSwaps: false }),
+    distance: editDistance(stemOf(name), stemOf(wanted)),
   }))
   return near.filter(({ distance }) => distance <= max).sort((a, b) => a.distance - b.distance)[0]?.name
 }

@@ -2,7 +2,6 @@
 
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
-import { isGzip } from './decode-text'
 
 type Peeked = {
   readonly head: Buffer
@@ -20,6 +19,10 @@ export async function peek(bytes: AsyncIterable<Uint8Array>, headBytes = 512): P
     head = Buffer.concat([head, next.value])
   }
   return { head, whole: rejoin(head, source), close: async () => source.return?.() }
+}
+
+export function isGzip(bytes: Buffer): boolean {
+  return bytes[0] === 0x1f && bytes[1] === 0x8b
 }
 
 export async function* unpack(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

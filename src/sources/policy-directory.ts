@@ -1,5 +1,6 @@
 /** Reads a directory of policy files, and writes files to it, all or none. */
 
+import { isUtf8 } from 'node:buffer'
 import {
   accessSync,
   chmodSync,
@@ -17,7 +18,7 @@ import { badArgument, errorCodeOf, errorMessageOf, Failure, undefinedOnError } f
 import { deletedFile, isKustomization, mayHavePolicy } from '#policies/files/policy-manifest'
 import { isDecisionsFile, isReviewFile } from '#policies/store/decisions'
 import { basename, dirname, forbiddenCharacterIn, join, relative, resolveLinks } from '#system/paths'
-import { decodeLeniently } from './decode-text'
+import { decodeBytes, decodeEditable, encodingOf, notTextFailure } from './decode-bytes'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
 import { makeDirectories } from './make-directories'
@@ -54,11 +55,11 @@ export async function readPolicyFiles(
       continue
     }
     const bytes = await readExplained(path, readBytes)
-    const text = decodeLeniently(bytes)
-    const isText = !text.includes('\0') && (isReadOnly || bytes.equals(Buffer.from(text)))
-    // An edit would lose the bytes that do not decode.
+    const text = decodeBytes(bytes, { ignoreBOM: true })
     const isUsed = isKustomization(path) || mayHavePolicy(text.replaceAll('\0', ''))
-    if (isUsed && !isText) throw new Failure('input.unreadable', `${path} is not UTF-8 text; save it as UTF-8`)
+    if (isUsed && decodeEditable(bytes, path).includes('\0')) throw notTextFailure(path)
+    // Kustomize reads only the first document of UTF-16, so an edit that converts the file could deploy further ones.
+    if (isUsed && !isReadOnly && encodingOf(bytes) !== 'utf-8') throw notTextFailure(path)
     if (isUsed && /\r[^\r\n]/.test(text))
       throw new Failure('input.unreadable', `${path} ends lines with a carriage return alone; save it with LF or CRLF`)
     texts.set(relative(directory, path), text)
@@ -112,12 +113,12 @@ export function rejectChangedFiles(root: string, read: ReadonlyMap<string, strin
     if (!existsSync(path) && lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink())
       throw badArgument(`${path} is a broken symbolic link, so no file was written; fix or delete it`)
     const bytes = statSync(path, { throwIfNoEntry: false })?.isFile() ? readFileSync(path) : undefined
-    if ((bytes && decodeLeniently(bytes)) !== read.get(path)) {
+    if ((bytes && decodeBytes(bytes, { ignoreBOM: true })) !== read.get(path)) {
       const change = read.has(path) ? 'changed during the review' : 'exists, but is new or not deployed'
       throw badArgument(`${path} ${change}, so no file was written`)
     }
-    if (written.includes(path) && bytes?.equals(Buffer.from(bytes.toString())) === false)
-      throw new Failure('input.unreadable', `${path} is not UTF-8 text; save it as UTF-8`)
+    if (bytes !== undefined && written.includes(path) && !isReviewFile(path) && !isUtf8(bytes))
+      throw notTextFailure(path)
   }
 }
 

@@ -12,10 +12,9 @@ import {
   decompress,
   decompressionLimitError,
   type InputName,
-  isGzip,
   maxUnpackedBytes,
 } from './decode-text'
-import { unpack } from './peek-stream'
+import { isGzip, unpack } from './peek-stream'
 
 type Bytes = AsyncIterable<Uint8Array>
 

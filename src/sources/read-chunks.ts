@@ -1,9 +1,9 @@
 /** Reads a large file, a pipe or standard input (`-`) in chunks, decompressing gzip. */
 
-import { isAscii } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { errorCodeOf, errorMessageOf, Failure } from '#base/failure'
-import { decodeText, detectArchiveFormat, gzipFailure } from './decode-text'
+import { decodeStream, notTextFailure } from './decode-bytes'
+import { archiveFormatOf, decodeText, gzipFailure } from './decode-text'
 import { explainFileError } from './explain-file-error'
 import { peek, unpack } from './peek-stream'
 import {
@@ -23,7 +23,7 @@ export async function* readChunks(path: string, options: ReadOptions = {}): Asyn
   let size = 0
   try {
     const { head, whole } = await peek(unpack(bytes))
-    if (detectArchiveFormat(head) !== undefined) {
+    if (archiveFormatOf(head) !== undefined) {
       const named = { name, remedy: 'extract the files first' }
       const packed = await readStream(whole, named, progress)
       const decoded = await decodeText(packed, named)
@@ -31,19 +31,12 @@ export async function* readChunks(path: string, options: ReadOptions = {}): Asyn
         yield `${requireTextContent(member)}\n`
       return
     }
-    const decoder = new TextDecoder(byteOrderMarks[head.toString('hex', 0, 2)] ?? 'utf-8', { fatal: true })
-    // Decoding is slow, and unnecessary until the first other byte.
-    let isPlain = true
-    for await (const chunk of whole) {
-      size += chunk.length
+    for await (const text of decodeStream(whole, { fatal: true })) {
+      size += text.length
       const done = size
       progress.report(() => `reading ${name}: ${Math.floor(done / 1e6)} MB so far`)
-      isPlain &&= isAscii(chunk)
-      yield isPlain
-        ? Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length).toString('latin1')
-        : decode(decoder, chunk, name)
+      yield text
     }
-    yield decode(decoder, undefined, name)
   } catch (error) {
     throw error instanceof Failure ? error : await explainChunk(path, name, error)
   }
@@ -56,18 +49,9 @@ async function openFile(path: string): Promise<AsyncIterable<Uint8Array>> {
   return createReadStream(path, { highWaterMark: 512 * 1024 })
 }
 
-const byteOrderMarks: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
-
-function decode(decoder: InstanceType<typeof TextDecoder>, chunk: Uint8Array | undefined, name: string): string {
-  try {
-    return chunk === undefined ? decoder.decode() : decoder.decode(chunk, { stream: true })
-  } catch (error) {
-    throw new Failure('input.unreadable', `${name} is not UTF-8 text; write it as UTF-8`, error)
-  }
-}
-
 async function explainChunk(path: string, name: string, error: unknown): Promise<Failure> {
   if (errorCodeOf(error).startsWith('Z_')) return gzipFailure(name, error)
+  if (error instanceof TypeError) return notTextFailure(name, error)
   if (path === '-')
     return new Failure('input.unreadable', `standard input cannot be read: ${errorMessageOf(error)}`, error)
   return explainFileError(path, error)

@@ -8,6 +8,7 @@ import type { Decisions } from '#policies/store/decisions'
 import { accessPathOf, decisionsFile, decisionsPathOf, isReviewFile } from '#policies/store/decisions'
 import { decisionsOfFiles } from '#policies/store/join-decisions'
 import { dirname } from '#system/paths'
+import { decodeEditable } from './decode-bytes'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
 import { pathIn } from './path-spelling'
@@ -35,9 +36,12 @@ export async function readDecisionFiles(paths: readonly string[], earlier?: Deci
   }
   const read = async (path: string): Promise<string | undefined> =>
     statOf(path) &&
-    readFile(path, 'utf8').catch(async (error: unknown) => {
-      throw await explainFileError(path, error)
-    })
+    readFile(path).then(
+      (bytes) => decodeEditable(bytes, path),
+      async (error: unknown) => {
+        throw await explainFileError(path, error)
+      },
+    )
   const inherited = earlier?.map(({ path }) => path) ?? []
   if (earlier === undefined)
     for (const path of paths.filter((one) => one !== '-' && statOf(one)?.isDirectory()))

@@ -266,11 +266,10 @@ type Member = ParsedText & { readonly isLikeObjects: boolean; readonly isErrorOu
 function parseMember(read: FileContent, options: ReadOptions, progress: Progress): Member {
   const { name: file, decoded } = read
   if (decoded.kind === 'foreign') {
-    const { lossyText, excerpt = '', message } = decoded
-    if (lossyText !== undefined)
-      return parseMember({ ...read, decoded: { kind: 'text', text: lossyText } }, options, progress)
+    // A result without this file's objects could be wrong.
+    if (isManifest(decoded.excerpt ?? '')) throw new Failure('input.unreadable', `${file} ${decoded.message}`)
     return {
-      ...leaveOut(file, { reason: isManifest(excerpt) ? 'broken' : 'foreign', message: `it ${message}` }),
+      ...leaveOut(file, { reason: 'foreign', message: `it ${decoded.message}` }),
       isLikeObjects: !file.endsWith('.gz'),
     }
   }

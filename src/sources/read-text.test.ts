@@ -38,37 +38,13 @@ describe('encodings', () => {
   })
 
   test.each([
-    [
-      'a binary file',
-      Buffer.from([0x7f, 0x45, 0x4c, 0x46, 0, 0, 0, 0]),
-      'is a binary file, not text; provide YAML, JSON or a ruleset as its command prints it',
-    ],
-    [
-      'zstd',
-      Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 1]),
-      'is compressed with zstd, not text; unpack it (tar -xf FILE for a tar archive) and pass the extracted files',
-    ],
-    [
-      'xz',
-      Buffer.from([0xfd, 0x37, 0x7a, 0x58, 0x5a, 0]),
-      'is compressed with xz, not text; unpack it (tar -xf FILE for a tar archive) and pass the extracted files',
-    ],
-    [
-      'Latin-1',
-      Buffer.from('a: b\nc: caf\xe9\n', 'latin1'),
-      'is not UTF-8 text (invalid bytes in line 2); write it as UTF-8',
-    ],
-    [
-      'UTF-16 without a byte order mark',
-      Buffer.from('kind: Pod', 'utf16le'),
-      'looks like UTF-16 text without a byte order mark; write it as UTF-8',
-    ],
-    [
-      'UTF-16 that is truncated inside a character',
-      Buffer.from([0xff, 0xfe, 0x41, 0, 0x00, 0xd8]),
-      'has a UTF-16 byte order mark but is not valid UTF-16; write it as UTF-8, or write the whole file again',
-    ],
-  ])('%s is rejected with a fix', async (_, bytes, sentence) => {
+    ['a binary file', Buffer.from([0x7f, 0x45, 0x4c, 0x46, 0, 0, 0, 0]), 1],
+    ['zstd', Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 1]), 1],
+    ['Latin-1', Buffer.from('a: b\nc: caf\xe9\n', 'latin1'), 2],
+    ['UTF-16 without a byte order mark', Buffer.from('kind: Pod', 'utf16le'), 1],
+    ['UTF-16 that is truncated inside a character', Buffer.from([0xff, 0xfe, 0x41, 0, 0x00, 0xd8]), 1],
+  ])('%s is rejected with a fix', async (_, bytes, line) => {
+    const sentence = `is not UTF-8 text (invalid bytes in line ${line}); save it as UTF-8, or unpack it if it is compressed`
     await expect(readBytes(bytes)).rejects.toMatchObject({
       code: 'input.unreadable',
       message: `${join(directory, 'f')} ${sentence}`,

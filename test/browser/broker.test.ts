@@ -110,7 +110,7 @@ test('markup and formulas in names stay text in the page and in exports', async 
   await link(page.getByRole('navigation'), 'Flows').click()
   await button(page, markup).waitFor()
   expect(await page.locator('img').count()).toBe(0)
-  expect(String(await downloaded(page, 'CSV'))).toContain(`,"'=1+1",`)
+  expect(String(await downloaded(page, 'CSV'))).toContain(",'=1+1,")
 })
 
 test('a large map is shown as a matrix, and the flow list renders only visible rows and loads more on demand', async () => {

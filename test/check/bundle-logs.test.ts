@@ -98,10 +98,6 @@ test('an archive follows a link to a log, and names one to objects that it skipp
   expect(out.replaceAll(/\s+/g, ' ')).toContain('deny.json is a link to a file that was not read')
 })
 
-test('a tar archive can have the v7 format', async () => {
-  expect(await check(tarOf(write({ [path]: log }), '--format=v7', '.'))).toMatchObject({ code: 1 })
-})
-
 test('a tar archive that is cut between two entries is refused', async () => {
   const archive = tarOf(write({ [path]: log }), 'pods.json', path)
   writeFileSync(archive, readFileSync(archive).subarray(0, 512 * (1 + Math.ceil(objects.length / 512))))

@@ -46,25 +46,45 @@ async function closedShop(deployer: keyof typeof deployers = 'kubectl') {
 
 const naming = (code: number, cause: string) => ({ code, text: expect.stringContaining(cause) })
 
-test.each([
-  ['Windows-1252', Buffer.from(workload, 'latin1')],
-  ['UTF-16', inUtf16(workload)],
-])('a new workload in %s has the result that it has in UTF-8', async (_, bytes) => {
+test('a new workload in UTF-16 has the result that it has in UTF-8', async () => {
   const { save, verdict } = await closedShop()
   save('shop/report.yaml', Buffer.from(workload))
   const expected = await verdict('--base', './base')
   expect(expected.text).toContain('shop/report')
-  save('shop/report.yaml', bytes)
+  save('shop/report.yaml', inUtf16(workload))
   expect(await verdict('--base', './base')).toEqual(expected)
 })
 
-test('a query reads a policy in Windows-1252 from a directory', async () => {
-  const { path, evaluate } = statedCluster(shop)
-  writeFileSync(path('policies/extra.yaml'), `# café\n${policy}`, 'latin1')
-  expect(await evaluate('shop/api', 'shop/web:8080')).toBe(1)
+test.each(['policies', 'policies/extra.yaml', '.'])(
+  'a query of %s gives no verdict without a policy in Windows-1252',
+  async (input) => {
+    const { path, run } = statedCluster(shop)
+    mkdirSync(path('.git'))
+    writeFileSync(path('policies/extra.yaml'), `# café\n${policy}`, 'latin1')
+    const from = ['--from', './cluster.yaml', '--from', `./${input}`]
+    const { code, out, err } = await run('policy', 'eval', 'shop/api', 'shop/web:8080', ...from)
+    expect([2, 3]).toContain(code)
+    expect((out + err).replaceAll(/\s+/g, ' ')).toMatch(/extra\.yaml.* is not UTF-8/)
+  },
+)
+
+test.each(['portolan-access.txt', 'portolan-decisions.txt'])('%s can be saved by PowerShell', async (name) => {
+  const { read, save, verdict, run } = await closedShop()
+  await verdict('--never', 'shop/web -> 192.0.2.8', '--reason', 'café')
+  const [text, expected] = [read(`policies/shop/${name}`), await verdict()]
+  save(`shop/${name}`, inUtf16(text.replaceAll('\n', '\r\n')))
+  expect(await verdict()).toEqual(expected)
+  expect((await run('policy', 'allow', 'shop/api', '192.0.2.7:443', './policies')).code).toBe(0)
+  expect(await verdict('--never', 'shop/web -> 192.0.2.9')).toEqual(naming(0, 'READY'))
+  expect(read('policies/shop/portolan-access.txt')).toContain('192.0.2.7')
+  expect(read('policies/shop/portolan-decisions.txt')).toContain('café')
+
+  save(`shop/${name}`, Buffer.from(`# café\n${text}`, 'latin1'))
+  expect(await verdict()).toEqual(naming(2, `${name} is not UTF-8`))
 })
 
 test.each([
+  ['Windows-1252', Buffer.from(workload, 'latin1')],
   ['UTF-16 without a byte order mark', Buffer.from(workload, 'utf16le')],
   ['truncated UTF-16', inUtf16(workload).subarray(0, -1)],
   ['UTF-8 with appended UTF-16', Buffer.concat([Buffer.from('# Reports\n'), Buffer.from(workload, 'utf16le')])],
@@ -74,14 +94,14 @@ test.each([
   save('reports/report.yaml', bytes)
   expect(await verdict()).toEqual(naming(3, 'report.yaml'))
   expect(await verdict('--base', './base')).toEqual(naming(3, 'report.yaml'))
-  expect(await run('check', './policies')).toMatchObject({ code: 1, out: expect.stringContaining('report.yaml') })
+  expect(await run('check', './policies')).toMatchObject({ code: 2, err: expect.stringContaining('report.yaml') })
 })
 
 test('a file in Windows-1252 stops Flux', async () => {
   const { save, verdict } = await closedShop('Flux')
   const text = '# café\napiVersion: v1\nkind: ConfigMap\nmetadata: {namespace: shop, name: menu}\n'
   save('shop/menu.yaml', Buffer.from(text, 'latin1'))
-  expect(await verdict()).toEqual(naming(3, 'cannot read the file, which is not UTF-8'))
+  expect(await verdict()).toEqual(naming(3, 'is not UTF-8'))
 })
 
 test('Flux reads only one document of a file in UTF-16', async () => {

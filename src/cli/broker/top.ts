@@ -3,12 +3,13 @@
 import { existsSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { badArgument } from '#base/failure'
+import { printDuration } from '#base/print-duration'
 import { shellCommand } from '#base/shell-command'
 import { colorize, printTable } from '#base/terminal'
 import { escapeControlCharacters, pluralize } from '#base/text'
 import { currentFailureMicros } from '#flows/assess-health'
 import { printShare } from '#flows/health-text'
-import { hasKnownStart, printAge, printBytes, printCause, printMapNode, printRate } from '#query/map/traffic-text'
+import { hasKnownStart, printBytes, printCause, printMapNode, printRate } from '#query/map/traffic-text'
 import { parseTimeOrAge } from '#wire/flow-query'
 import { type TopConnection, TopRecord } from '#wire/top-record'
 import type { CommandContext, ExitCode } from '../command'
@@ -139,7 +140,7 @@ function isOngoing(
   return isCurrent && end - Date.parse(lastSeen) < ongoingMs
 }
 
-const ago = (time: string): string => `${printAge((Date.now() - Date.parse(time)) / 1000)} ago`
+const ago = (time: string): string => `${printDuration(Date.now() - Date.parse(time))} ago`
 const ends = ({ from, to, port }: TopConnection): string[] => [printMapNode(from), printMapNode(to), port]
 const volume = (one: TopConnection): string[] => [
   ...ends(one),

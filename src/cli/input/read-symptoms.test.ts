@@ -39,7 +39,6 @@ test('no part of a password becomes a host', async () => {
 
 test.each([
   ['UTF-16', Buffer.from(`\ufeff${refused}`, 'utf16le')],
-  ['UTF-16 without a byte order mark', Buffer.from(refused, 'utf16le')],
   ['gzip', gzipSync(refused)],
   ['a few bytes that are not text', Buffer.concat([Buffer.from([0x16, 0, 0xfc, 10]), Buffer.from(refused)])],
 ])('%s is read', async (_title, input) => {

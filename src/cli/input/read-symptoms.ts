@@ -5,7 +5,7 @@ import { compactLineOf } from '#flows/hubble/compact-line'
 import { describeCutLines } from '#objects/reports/log-reader'
 import type { Symptom } from '#objects/reports/symptom'
 import { createSymptomCounter } from '#objects/reports/symptom-counter'
-import { decodeLog } from '#sources/decode-log'
+import { decodeStream } from '#sources/decode-bytes'
 import { unpack } from '#sources/peek-stream'
 import type { Io } from '../io'
 
@@ -16,7 +16,7 @@ export async function readSymptoms(io: Io): Promise<readonly Symptom[]> {
   const counter = createSymptomCounter(compactLineOf)
   let isEmpty = true
   try {
-    for await (const text of decodeLog(unpack(untilInterrupt(io)))) {
+    for await (const text of decodeStream(unpack(untilInterrupt(io)))) {
       if (isEmpty && isBinary(text.slice(0, 4096)))
         throw new Failure('input.unreadable', 'standard input is not text; if the log is compressed, unpack it first')
       isEmpty &&= text.trim() === ''

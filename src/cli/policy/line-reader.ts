@@ -1,5 +1,7 @@
 /** Reads the lines that a person types. */
 
+import { createInterface } from 'node:readline'
+import { Readable } from 'node:stream'
 import type { Io } from '../io'
 
 /** Returns undefined at the end of the input. */
@@ -10,23 +12,15 @@ export type ReadLine = (prompt: string) => Promise<string | undefined>
  * The terminal edits a line until Enter. Call `close` to let the process end.
  */
 export function openLineReader(io: Io): { readonly readLine: ReadLine; readonly close: () => Promise<void> } {
-  const chunks = io.stdin[Symbol.asyncIterator]()
-  const decoder = new TextDecoder()
-  let buffered = ''
+  const input = Readable.from(io.stdin)
+  const lines = createInterface({ input, crlfDelay: Number.POSITIVE_INFINITY })[Symbol.asyncIterator]()
   return {
     async readLine(prompt) {
       io.out(prompt)
-      while (!buffered.includes('\n')) {
-        const { done, value } = await chunks.next()
-        if (done) return undefined
-        buffered += decoder.decode(value, { stream: true })
-      }
-      const line = buffered.slice(0, buffered.indexOf('\n'))
-      buffered = buffered.slice(line.length + 1)
-      return line
+      return (await lines.next()).value
     },
     async close() {
-      await chunks.return?.()
+      input.destroy()
     },
   }
 }

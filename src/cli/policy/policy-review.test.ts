@@ -85,7 +85,7 @@ test('a file in another encoding is rejected', async () => {
 test.each([
   ['a.yaml', Buffer.from('# db\rkind: NetworkPolicy\r'), 'a.yaml ends lines with a carriage return'],
   ['kustomization.yaml', Buffer.from('# db\rresources: []\r'), 'kustomization.yaml ends lines with a carriage return'],
-  ['portolan-decisions.txt', Buffer.from('\ufeffdeny 548c4bc7\n', 'utf16le'), 'decisions.txt is not UTF-8'],
+  ['portolan-decisions.txt', Buffer.from('deny 548c4bc7\n', 'utf16le'), 'decisions.txt is not UTF-8'],
 ])('%s as another editor saves it is rejected with the cause', async (name, bytes, cause) => {
   mkdirSync(join(root, 'p'))
   writeFileSync(join(root, 'p', name), bytes)

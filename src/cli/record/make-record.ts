@@ -3,6 +3,7 @@
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { groupBy } from '#base/group-by'
+import { printDuration } from '#base/print-duration'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, pluralize } from '#base/text'
 import { clusterOptions } from '#sources/apply/trial-commands'
@@ -194,7 +195,7 @@ async function recordTraffic(
   const timer = durationMs === undefined ? undefined : setTimeout(end, durationMs)
   const limits = [
     ...(command.length === 0 ? [] : [`${command.map((word) => shellCommand`${word}`).join(' ')} ends`]),
-    ...(durationMs === undefined ? [] : [`the limit of ${printDuration(durationMs)} is reached`]),
+    ...(durationMs === undefined ? [] : [`the limit of about ${printDuration(durationMs)} is reached`]),
     'you press Ctrl-C',
   ]
   const captured = recorder.nodes().filter((node) => reports.nodes.get(node)?.hasCaptured)
@@ -230,14 +231,4 @@ function wordEarlierCalls(nodesWithoutTable: readonly string[]): string {
     return 'Open connections are included. To record the calls that a pod makes only at its start, restart it.'
   const nodes = joinWithLimit(nodesWithoutTable, 5)
   return `Idle connections that were opened earlier are missing on ${nodes}, because no conntrack table has them. Restart the workloads now to record them.`
-}
-
-function printDuration(ms: number): string {
-  const seconds = Math.round(ms / 1000)
-  const parts = [
-    [Math.floor(seconds / 3600), 'h'],
-    [Math.floor(seconds / 60) % 60, 'min'],
-    [seconds % 60, 's'],
-  ] as const
-  return parts.flatMap(([count, unit]) => (count === 0 ? [] : `${count} ${unit}`)).join(' ') || '0 s'
 }

@@ -1,7 +1,6 @@
 /** The present, for judging what is recent. */
 
 import { memoize } from '#base/memoize'
-import { pluralize } from '#base/text'
 import type { Cluster } from '#objects/model/cluster'
 import { platformObjectsOf } from '#objects/model/platform-object'
 import type { Context } from './context'
@@ -27,17 +26,4 @@ const newestTime = memoize((cluster: Cluster) => {
 /** An absent or invalid time is 0, and so is never recent. */
 export function parseTime(time: string | undefined): number {
   return Date.parse(time ?? '') || 0
-}
-
-const units = [
-  ['day', 86_400],
-  ['hour', 3600],
-  ['minute', 60],
-] as const
-
-/** Such as `14 minutes`. */
-export function printSpan(milliseconds: number): string {
-  const seconds = Math.max(1, Math.round(milliseconds / 1000))
-  const [unit, size] = units.find(([, size]) => seconds >= 2 * size) ?? ['second', 1]
-  return pluralize(Math.round(seconds / size), unit)
 }

@@ -1,7 +1,8 @@
 /** The connection errors in recent Warning Events, whichever controller records them. */
 
+import { printDuration } from '#base/print-duration'
 import type { Context } from '#diagnosis/context/context'
-import { parseTime, printSpan, timeOfInput } from '#diagnosis/context/time-of-input'
+import { parseTime, timeOfInput } from '#diagnosis/context/time-of-input'
 import { locationOf } from '#objects/model/meta'
 import {
   creationFailureReason,
@@ -31,7 +32,7 @@ export function quoteEvent(
 ): string {
   const age = timeOfInput(context) - parseTime(time)
   const repeats =
-    count > 1 ? `, ${count} times${age > 60_000 && time !== '' ? ` until ${printSpan(age)} ago` : ''}` : ''
+    count > 1 ? `, ${count} times${age > 60_000 && time !== '' ? ` until ${printDuration(age)} ago` : ''}` : ''
   return withQuote(`Event ${reason} of ${subject}${repeats}`, maskLine(message))
 }
 

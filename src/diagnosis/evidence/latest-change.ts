@@ -3,9 +3,10 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { printDuration } from '#base/print-duration'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
-import { parseTime, printSpan, timeOfInput } from '#diagnosis/context/time-of-input'
+import { parseTime, timeOfInput } from '#diagnosis/context/time-of-input'
 import type { Cluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
 
@@ -36,8 +37,8 @@ export function latestChangeOf(
   if (!isNews || latest === undefined) return undefined
   const when =
     until === undefined
-      ? `${printSpan(timeOfInput(context) - latest.time)} ago`
-      : `${printSpan(until - latest.time)} before the error`
+      ? `${printDuration(timeOfInput(context) - latest.time)} ago`
+      : `${printDuration(until - latest.time)} before the error`
   return { text: latest.describe(when), time: latest.time }
 }
 

@@ -2,11 +2,12 @@
 
 import { printRef, type Severity } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { printDuration } from '#base/print-duration'
 import { shellCommand } from '#base/shell-command'
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
 import { endpointsIn } from '#diagnosis/context/names/find-mentions'
 import { subjectsNamed } from '#diagnosis/context/names/name-index'
-import { parseTime, printSpan } from '#diagnosis/context/time-of-input'
+import { parseTime } from '#diagnosis/context/time-of-input'
 import type { PodSet } from '#diagnosis/dependencies/pod-sets'
 import { keyOf, locationOf, refOf } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
@@ -178,7 +179,7 @@ export function logObservations(context: Context): readonly Observation[] {
     const call = own && wordError(context, own.located)
     const meta = (isOfServer && pods.length === 1 ? pod?.meta : client?.meta) ?? pod?.meta
     const [first = 0, last = 0] = [times[0], times.at(-1)]
-    const when = continues ? `in the last ${printSpan(now - first)}` : `until ${printSpan(now - last)} ago`
+    const when = continues ? `in the last ${printDuration(now - first)}` : `until ${printDuration(now - last)} ago`
     const text = `pod ${pod && keyOf(pod.meta)}${pods.length > 1 ? ' and others' : ''} logged ${times.length} errors${error.id === 'other' ? '' : ` (${kindOfError(error)})`} ${when}`
     const severity = severityOf(failure, worded)
     const servers = continues && !isOfServer ? backendsOf(context.cluster, located) : []

@@ -1,9 +1,10 @@
 /** The logged errors that are too vague or too rare to fail a connection. */
 
+import { printDuration } from '#base/print-duration'
 import type { Context } from '#diagnosis/context/context'
 import { endpointsIn } from '#diagnosis/context/names/find-mentions'
 import { subjectsNamed } from '#diagnosis/context/names/name-index'
-import { parseTime, printSpan, timeOfInput } from '#diagnosis/context/time-of-input'
+import { parseTime, timeOfInput } from '#diagnosis/context/time-of-input'
 import { servicesSelecting } from '#objects/model/cluster-index'
 import { keyOf, type Meta } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
@@ -57,7 +58,7 @@ export function clientErrorAbout(
     }),
   )
   const [latest] = found.sort((a, b) => a.age - b.age)
-  return latest && quoted({ ...latest, intro: `pod ${latest.pod}, ${printSpan(latest.age)} ago` })
+  return latest && quoted({ ...latest, intro: `pod ${latest.pod}, ${printDuration(latest.age)} ago` })
 }
 
 /** Whether the client logged this error only while it or its server started. */
@@ -93,7 +94,7 @@ export function repeatedErrorOf(context: Context, pods: readonly Pod[], since = 
     .sort((a, b) => Number(a.isWarning) - Number(b.isWarning) || b.times.length - a.times.length)
   if (most === undefined) return undefined
   const { pod, line, times, isWarning, until: now } = most
-  const intro = `pod ${pod}, ${times.length} times in the last ${printSpan(now - (times[0] ?? now))}`
+  const intro = `pod ${pod}, ${times.length} times in the last ${printDuration(now - (times[0] ?? now))}`
   return quoted({ isWarning, pod, line, intro, time: times.at(-1) ?? now })
 }
 
@@ -107,7 +108,8 @@ export function dnsErrorAbout(
     for (const { errors, otherErrors, until } of runningLogsOf(context, server)) {
       const { line, times = [] } = [...errors, ...otherErrors].find(({ raw }) => raw?.includes(` ${host}.`)) ?? {}
       const [pod, time = until] = [keyOf(server.meta), times.at(-1)]
-      if (line !== undefined) return quoted({ pod, line, time, intro: `pod ${pod}, ${printSpan(until - time)} ago` })
+      if (line !== undefined)
+        return quoted({ pod, line, time, intro: `pod ${pod}, ${printDuration(until - time)} ago` })
     }
   return undefined
 }
@@ -129,7 +131,7 @@ export function errorAboutRoute(
         words.includes(route.name) &&
         words.includes(route.namespace)
       )
-        return quoted({ pod, line, time, intro: `pod ${pod}, ${printSpan(timeOfInput(context) - time)} ago` })
+        return quoted({ pod, line, time, intro: `pod ${pod}, ${printDuration(timeOfInput(context) - time)} ago` })
     }
   return undefined
 }

@@ -1,8 +1,8 @@
 /** Quotes what the two ends of a connection logged, as far as the output may show it. */
 
 import { groupBy } from '#base/group-by'
+import { printDuration } from '#base/print-duration'
 import type { Context } from '#diagnosis/context/context'
-import { printSpan } from '#diagnosis/context/time-of-input'
 import { keyOf } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import { isTraceOfProbe } from '#objects/reports/attempt'
@@ -94,5 +94,5 @@ export function serverLinesBefore(context: Context, servers: readonly Pod[], sta
 }
 
 function quoteServer({ pod, time, until }: ServerLine, occasion: string, line: string): QuotedError {
-  return quoted({ pod, line, time, intro: `pod ${pod} logged ${occasion}, ${printSpan(until - time)} ago` })
+  return quoted({ pod, line, time, intro: `pod ${pod} logged ${occasion}, ${printDuration(until - time)} ago` })
 }

@@ -43,7 +43,7 @@ test('a file reads the same with a byte order mark, CRLF and its lines in anothe
   expect(print(parse(saved))).toBe(text)
 })
 
-test.each(['→', ' -> ', ' â†’ ', ' ? '])('the calls of a wait can have the arrow %j', (arrow) => {
+test.each(['→', ' -> '])('the calls of a wait can have the arrow %j', (arrow) => {
   const calls = `81.2.69.1${arrow}data/api:8080; 82.2.69.2${arrow}data/api:8080`
   const { lines } = parse(`${source}namespace data
 workload data/api Deployment app=api

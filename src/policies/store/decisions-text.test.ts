@@ -4,13 +4,18 @@ import { parseDecisions, removeDecisionLines } from './decisions-text'
 
 const parse = (text: string) => parseDecisions(text, 'file')
 
-test.each([' -> ', '->', '→', ' –> ', ' --> ', ' => ', ' ? ', ' â†’ ', '\u00a0→\t'])('%j is an arrow', (arrow) => {
+test.each([' -> ', '->', '→', ' –> ', ' --> ', ' => ', '\u00a0→\t'])('%j is an arrow', (arrow) => {
   for (const line of [
     'deny 0123abcd shop/web → shop/db:5432',
     'deny internet → shop/db',
     'accept 0123abcd the internet → a/b',
   ])
     expect(parse(line.replace(' → ', arrow))).toEqual(parse(line))
+})
+
+test.each([' ? ', ' â†’ '])('a denial or a guarantee whose arrow an editor has saved as %j is an error', (arrow) => {
+  for (const line of ['deny 0123abcd shop/web → shop/db:5432', 'never internet → shop/db', 'never a/b → c/d'])
+    expect(() => parse(line.replace(' → ', arrow))).toThrow(/^file:1: /)
 })
 
 test.each(['“it’s data”', "'it’s data'", '‘it’s data’', '„it’s data“'])('%s is a reason', (reason) => {

@@ -150,10 +150,9 @@ function parsePatternLine(row: string, place: string): StatedPattern | undefined
   const { verb, rest } = splitDecisionVerb(row)
   const [first = '', second = ''] = rest.split(/\s+/)
   if (verb !== 'allow' && verb !== 'deny' && verb !== 'except') return undefined
-  if (isId(first) || !(looksLikePattern(first) || hasArrow(second) || second === '?')) return undefined
+  if (isId(first) || !(looksLikePattern(first) || hasArrow(second))) return undefined
   const end = rest.search(/\||\s#|$/)
-  const typed = withoutQuotes(rest.slice(0, end).trim())
-  const text = hasArrow(typed) ? typed : withPlainArrows(typed)
+  const text = withoutQuotes(rest.slice(0, end).trim())
   if (!hasArrow(text)) throw badRequest(`${place}: the pattern has no arrow; write ${verb} CLIENT -> SERVER`)
   const pattern = parsePattern(text, `${place}: ${verb}`)
   if (verb === 'allow' && pattern.ports === undefined)

@@ -3,12 +3,6 @@ import type { FailureCause } from './network-map'
 
 export { printBytes } from '#base/text'
 
-export function printAge(seconds: number): string {
-  if (seconds < 60) return `${Math.max(0, Math.round(seconds))} s`
-  if (seconds < 7200) return `${Math.floor(seconds / 60)} min`
-  return seconds < 172_800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86_400)} days`
-}
-
 export function printRate(perHour: number | null): string {
   if (perHour === null) return '-'
   return perHour >= 600 ? `${Math.round(perHour / 60)}/min` : `${Number(perHour.toPrecision(2))}/h`

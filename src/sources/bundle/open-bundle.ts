@@ -3,7 +3,7 @@
 import { createReadStream } from 'node:fs'
 import { access, constants, open, realpath, stat } from 'node:fs/promises'
 import { dirname, join, relative, withSlashes } from '#system/paths'
-import { detectArchiveFormat, unpackedHead } from '../decode-text'
+import { archiveFormatOf, unpackedHead } from '../decode-text'
 import { explainFileError } from '../explain-file-error'
 import { listDirectory } from '../list-directory'
 import { peek } from '../peek-stream'
@@ -44,11 +44,10 @@ export async function openFileOrArchive(path: string, options: ReadOptions, prog
   }
   const size = (): number => Math.max(fileSize, done)
   const named = { name, remedy: archiveRemedy }
-  if (detectArchiveFormat(unpackedHead(head))?.format === 'tar')
+  if (archiveFormatOf(unpackedHead(head)) === 'tar')
     return { name, files: archiveFiles({ tar: counted(), size }, named) }
   if (isFile) await close()
-  if (isFile && detectArchiveFormat(head)?.format === 'zip')
-    return { name, files: archiveFiles({ zip: path, size }, named) }
+  if (isFile && archiveFormatOf(head) === 'zip') return { name, files: archiveFiles({ zip: path, size }, named) }
   const content = await readPath(path, options, progress, isFile ? undefined : whole)
   const files = filesOfBuffer(content)
   return files === undefined ? content : { name, files }

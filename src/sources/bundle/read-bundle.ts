@@ -5,8 +5,9 @@ import { compareText } from '#base/text'
 import { recognizeText } from '#objects/manifests/text/recognize-text'
 import { basename } from '#system/paths'
 import { archiveIndexName } from '../collect-archive'
-import { isGzip, unpackedHead } from '../decode-text'
-import { peek } from '../peek-stream'
+import { decodeBytes } from '../decode-bytes'
+import { unpackedHead } from '../decode-text'
+import { isGzip, peek } from '../peek-stream'
 import type { ArchiveFile } from '../read-archive'
 import type { FileContent } from '../read-text'
 import { maxUnpackedBundleBytes, readLogEnds, type SavedLog } from './saved-log'
@@ -63,11 +64,7 @@ export async function readBundle<T>(
     } else {
       const bytes = neutralName.test(base) ? await open() : undefined
       const { head = Buffer.alloc(0), whole, close } = bytes ? await peek(bytes, headBytes) : {}
-      // Without its zero bytes, UTF-16 looks like ASCII.
-      const start = unpackedHead(head)
-        .toString('latin1')
-        .replaceAll('\0', '')
-        .replace(/^[\x80-\xff]+/, '')
+      const start = decodeBytes(unpackedHead(head))
       const isGuess = !isGzip(head) && !/\b(?:uid|resourceVersion)"?:/.test(start)
       if (objectsStart.test(start) || recognizeText(start)?.isError)
         files.push({ name, isGuess, content: parse(await read(whole)) })

@@ -2,9 +2,8 @@
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { parseLog } from '#objects/reports/log-reader'
-import { decodeLog } from '../decode-log'
-import { isGzip } from '../decode-text'
-import { peek, unpack } from '../peek-stream'
+import { decodeStream } from '../decode-bytes'
+import { isGzip, peek, unpack } from '../peek-stream'
 
 /** `path` is inside the bundle. With `isTail`, the log has older lines. `problem` says why its end was not read. */
 export type SavedLog = {
@@ -39,7 +38,7 @@ export async function readLogEnds(
   try {
     const { head, whole } = await peek(bytes)
     const maxBytes = isGzip(head) ? Math.min(maxUnpackedLogBytes, budget.unpackedBytes) : Number.POSITIVE_INFINITY
-    for await (const part of decodeLog(unpack(whole))) {
+    for await (const part of decodeStream(unpack(whole))) {
       size += part.length
       if (isGzip(head)) budget.unpackedBytes -= part.length
       if (size > maxBytes) return [...logs, saveLog(path, '', 'unpacks to more than the size limit')]

@@ -1,7 +1,8 @@
 /** Reads the recent logs of some pods from a live cluster, within budgets of time and bytes. */
+
 import { addToGroup, groupBy } from '#base/group-by'
+import { printDuration } from '#base/print-duration'
 import { joinWithLimit, pluralize } from '#base/text'
-import { printSpan } from '#diagnosis/context/time-of-input'
 import type { LogPlan, LogRequest } from '#diagnosis/evidence/choose-logs'
 import { keyOf } from '#objects/model/meta'
 import { parseConnectionError } from '#objects/reports/connection-error'
@@ -198,7 +199,7 @@ function logsOf(reading: Reading, { requests, pods, lostNodes = [] }: LogPlan): 
     silent.length > 0 && `none from the kubelet of ${joinWithLimit(silent, 3)}`,
     missing > 0 && `the API server did not deliver ${pluralize(missing, 'log')}`,
     spans.length > 0 &&
-      `${pluralize(spans.length, 'busy log')} read only for the last ${printSpan(Math.min(...spans))}${spans.length > 1 ? ' or more' : ''}`,
+      `${pluralize(spans.length, 'busy log')} read only for the last ${printDuration(Math.min(...spans))}${spans.length > 1 ? ' or more' : ''}`,
     unfinished > 0 && `${pluralize(unfinished, 'log')} cut off before the newest lines`,
     cutLines > 0 && `without ${describeCutLines(cutLines)}`,
   ]

@@ -17,6 +17,7 @@ import { addDecisionLines, parseDecisions } from '#policies/store/decisions-text
 import { statementsOf } from '#policies/store/line-decisions'
 import { chooseDecisionsFile } from '#policies/store/locate-decisions'
 import { dirname, join, relative, resolve } from '#system/paths'
+import { decodeEditable } from '../decode-bytes'
 import { listDirectory } from '../list-directory'
 import { isDirectory } from '../optional-files'
 import { isExactFile } from '../path-spelling'
@@ -57,7 +58,7 @@ export async function openDecisions(
   const files = new Map<string, StoredFile>()
   const readText = (path: string): string | undefined => {
     if (isUntrusted() && !boundary.contains(path)) throw badArgument(boundary.describe(path))
-    return isExactFile(path) ? readFileSync(path, 'utf8') : undefined
+    return isExactFile(path) ? decodeEditable(readFileSync(path), path) : undefined
   }
   const read = (path: string): StoredFile =>
     getOrAdd(files, resolve(path), () => ({ path, text: readText(path), access: readText(accessPathOf(path)) }))

@@ -17,7 +17,7 @@ import {
 } from '#policies/files/policy-manifest'
 import { isRenderedAsWritten } from '#policies/files/rendering'
 import { dirname, join, relative } from '#system/paths'
-import { decodeLeniently } from '../decode-text'
+import { decodeBytes } from '../decode-bytes'
 import { isDirectory } from '../optional-files'
 import { isExactFile, pathIn } from '../path-spelling'
 import type { InstalledRelease, ReadOptions } from '../read-text'
@@ -150,7 +150,9 @@ export async function tracePolicies(root: string, options: TraceOptions): Promis
     if (!texts.has(file))
       texts.set(
         file,
-        layout.boundary.contains(file) && isExactFile(file) ? decodeLeniently(readBytes(file)) : undefined,
+        layout.boundary.contains(file) && isExactFile(file)
+          ? decodeBytes(readBytes(file), { ignoreBOM: true })
+          : undefined,
       )
     return texts.get(file)
   }

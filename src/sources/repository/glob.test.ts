@@ -31,3 +31,8 @@ test.each(patterns)('the lookup of the pattern %s finds the paths that it matche
   const matching = paths.filter((path) => glob === '.' || matchesGlob(glob, path) || matchesGlob(`${glob}/**`, path))
   expect(paths.filter((path) => isAtOrBelow(['other', pattern], path))).toEqual(matching)
 })
+
+test('a pattern with many wildcards, as a pull request can add, does not stall the match', () => {
+  expect(matchesGlob(`${'*a'.repeat(30)}b`, 'a'.repeat(100))).toBe(false)
+  expect(matchesGlob(`${'**/a/'.repeat(30)}b`, `${'a/'.repeat(60)}b`)).toBe(true)
+})

@@ -9,7 +9,7 @@ export function matchesGlob(pattern: string, path: string): boolean {
   // Each group multiplies the work, and real patterns have one or two.
   if (options !== undefined && pattern.split('{').length <= 4)
     return options.split(',').some((option) => matchesGlob(`${head}${option.trim()}${tail}`, path))
-  // The ends of all matches so far. A regular expression could take exponential time.
+  // The ends of all matches so far. A regular expression, such as that of picomatch, can take exponential time.
   let ends = [0]
   for (const token of posix.normalize(pattern).match(/\*\*\/|\*+|\[[^\]]+\]|./gs) ?? []) {
     ends = [...new Set(ends.flatMap((start) => advance(token, path, start)))]

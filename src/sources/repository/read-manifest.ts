@@ -39,8 +39,9 @@ export async function readManifest(path: string, { options, progress }: Manifest
   }
   try {
     const { decoded } = await readTreeFile(path, options, progress)
-    if (decoded.kind === 'foreign' && isManifest(decoded.excerpt ?? '')) return unreadable(`it ${decoded.message}`)
-    const { text, skipped } = withoutEncrypted(decoded.kind === 'text' ? decoded.text : (decoded.lossyText ?? ''), path)
+    if (decoded.kind === 'foreign')
+      return isManifest(decoded.excerpt ?? '') ? unreadable(`it ${decoded.message}`) : { value: [], findings: [] }
+    const { text, skipped } = withoutEncrypted(decoded.text, path)
     if (isMisnamedKustomization(path, text))
       return unreadable(`on Linux, Kustomize needs the name ${basename(path).toLowerCase()}, in lowercase`)
     if (!isManifest(text)) return { value: [], findings: skipped }
@@ -92,9 +93,8 @@ function withoutEncrypted(
 }
 
 /** Returns why Kustomize 5 cannot read a file that kubectl reads. It takes only the first document of UTF-16. */
-function encodingProblemOf(decoded: DecodedInput): string | undefined {
-  if (decoded.kind === 'foreign') return decoded.message
-  return decoded.isUtf16 && splitYaml(decoded.text).length > 1
+function encodingProblemOf({ text, encoding }: DecodedInput & { readonly kind: 'text' }): string | undefined {
+  return encoding !== 'utf-8' && splitYaml(text).length > 1
     ? 'is UTF-16 with several documents; write it as UTF-8'
     : undefined
 }

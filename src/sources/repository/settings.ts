@@ -8,7 +8,7 @@ import { escapeControlCharacters } from '#base/text'
 import { parseYaml } from '#objects/manifests/text/parse-yaml'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
 import { splitYaml } from '#objects/manifests/text/split-yaml'
-import { decodeLeniently } from '../decode-text'
+import { decodeEditable } from '../decode-bytes'
 import { isFile } from '../optional-files'
 import { pathIn } from '../path-spelling'
 import { createBoundary } from './boundary'
@@ -65,7 +65,12 @@ export async function readSettings(directory: string): Promise<Settings> {
     throw new Failure('usage.bad-argument', escapeControlCharacters(`${file}: ${problem}`))
   }
   const mayRead = createBoundary(directory).contains(file) && isFile(file)
-  const text = mayRead ? await readFile(file).then(decodeLeniently, () => undefined) : undefined
+  const text = mayRead
+    ? await readFile(file).then(
+        (bytes) => decodeEditable(bytes, file),
+        () => undefined,
+      )
+    : undefined
   const [parsed = { value: {}, duplicates: [] }] = splitYaml(
     text ?? reject('it must be a readable file in the repository'),
   ).map(parseYaml)

@@ -1,8 +1,9 @@
 /** Applies `.gitignore` files, or the `.sourceignore` files with which Flux leaves files out of a source. */
 import { readFileSync, statSync } from 'node:fs'
+import ignore from 'ignore'
+import { getOrAdd } from '#base/get-or-add'
 import { pathIn } from '../path-spelling'
 import type { Boundary } from './boundary'
-import { isAtOrBelow } from './glob'
 
 /**
  * Returns a test for whether the ignore files exclude a path, which is relative to the repository.
@@ -13,30 +14,33 @@ export function createSourceIgnore(
   fileName = '.sourceignore',
   further = '',
 ): (name: string) => boolean {
-  const known = new Map<string, readonly string[]>()
-  const linesIn = (directory: string): readonly string[] => {
-    const file = pathIn(boundary.directory, directory, fileName)
-    const read = (): string =>
-      statSync(file, { throwIfNoEntry: false })?.isFile() && boundary.contains(file) ? readFileSync(file, 'utf8') : ''
-    const lines = known.get(directory) ?? patternsIn(read())
-    known.set(directory, lines)
-    return lines
-  }
+  const known = new Map<string, readonly IgnoreLine[]>()
+  const linesIn = (directory: string): readonly IgnoreLine[] =>
+    getOrAdd(known, directory, () => {
+      const file = pathIn(boundary.directory, directory, fileName)
+      const isReadable = statSync(file, { throwIfNoEntry: false })?.isFile() && boundary.contains(file)
+      return parseLines(isReadable ? readFileSync(file, 'utf8') : '')
+    })
+  const furtherLines = parseLines(further)
   return (name) => {
     const parts = name.split('/')
     const matching = [
       ...parts.flatMap((_part, depth) =>
-        linesIn(parts.slice(0, depth).join('/')).filter((line) => matches(line, parts.slice(depth).join('/'))),
+        linesIn(parts.slice(0, depth).join('/')).filter(({ matches }) => matches(parts.slice(depth).join('/'))),
       ),
-      ...patternsIn(further).filter((line) => matches(line, name)),
+      ...furtherLines.filter(({ matches }) => matches(name)),
     ]
-    return matching.at(-1)?.startsWith('!') === false
+    return matching.at(-1)?.isNegated === false
   }
 }
 
-const patternsIn = (text: string): readonly string[] => text.match(/^[^#\s].*/gm) ?? []
+type IgnoreLine = { readonly isNegated: boolean; readonly matches: (name: string) => boolean }
 
-function matches(line: string, name: string): boolean {
-  const pattern = line.trim().replace(/^!/, '')
-  return isAtOrBelow([/\/./.test(pattern) ? pattern.replace(/^\//, '') : `**/${pattern}`], name)
+/** Each line has its own matcher, because Flux, unlike Git, can include a path below an excluded directory. */
+function parseLines(text: string): readonly IgnoreLine[] {
+  return (text.match(/^[^#\s].*/gm) ?? []).map((line) => {
+    const matcher = ignore({ ignorecase: false, allowRelativePaths: true }).add(line.replace(/^!/, ''))
+    // The name can be that of a directory.
+    return { isNegated: line.startsWith('!'), matches: (name) => matcher.ignores(name) || matcher.ignores(`${name}/`) }
+  })
 }

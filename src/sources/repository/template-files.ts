@@ -31,7 +31,7 @@ export async function readTemplateFiles({
     if (isSideline(name)) continue
     try {
       const { decoded } = await readTreeFile(path, { readBytes }, progressFromOptions({}))
-      const text = decoded.kind === 'text' ? decoded.text : (decoded.lossyText ?? decoded.excerpt ?? '')
+      const text = decoded.kind === 'text' ? decoded.text : (decoded.excerpt ?? '')
       const kinds = kindsIn(text)
       if (kinds.some((kind) => kind.endsWith('NetworkPolicy'))) found.push({ name, text, holds: 'policies' })
       else if (kinds.some((kind) => workloadKind.test(kind))) found.push({ name, text, holds: 'workloads' })

@@ -1,4 +1,5 @@
 /** Flows as CSV that a spreadsheet opens without running formulas. */
+import { printCsvCells } from '#base/csv'
 import type { FlowRecord } from '#wire/flow-record'
 import { endsOf, verdictOf } from './flow-ends'
 
@@ -10,7 +11,7 @@ export function printCsv(flows: readonly FlowRecord[]): string {
     const { source, destination, port } = endsOf(flow)
     const { backend } = flow
     const ends = [source, destination].flatMap(({ namespace, name, address }) => [namespace, name, address])
-    return [
+    return printCsvCells([
       flow.firstSeen,
       flow.lastSeen,
       ...ends,
@@ -26,14 +27,7 @@ export function printCsv(flows: readonly FlowRecord[]): string {
       backend?.workload
         ? `${backend.namespace}/${backend.workload.kind}/${backend.workload.name}`
         : destination.workload,
-    ]
-      .map(cell)
-      .join(',')
+    ])
   })
   return [header, ...rows, ''].join('\r\n')
-}
-
-function cell(value: string | number | null | undefined): string {
-  if (typeof value !== 'string') return String(value ?? '')
-  return `"${/^[\s=+\-@]/.test(value) ? "'" : ''}${value.replaceAll('"', '""')}"`
 }

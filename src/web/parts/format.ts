@@ -1,5 +1,5 @@
 /** Formats numbers and times for display. Times use the browser's time zone. */
-import { printAge } from '#query/map/traffic-text'
+import { printDuration } from '#base/print-duration'
 
 const compact = new Intl.NumberFormat('en-US', { notation: 'compact' })
 const minutes = { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit', hourCycle: 'h23' } as const
@@ -26,4 +26,4 @@ export const timeZone: string =
     .formatToParts()
     .find(({ type }) => type === 'timeZoneName')?.value ?? ''
 
-export const printAgo = (time: string): string => `${printAge((Date.now() - Date.parse(time)) / 1000)} ago`
+export const printAgo = (time: string): string => `${printDuration(Date.now() - Date.parse(time))} ago`

@@ -1,7 +1,8 @@
 /** The namespaces of a token that may read only some, each with its status and the command for its review. */
+
 import type { ReactNode } from 'react'
+import { printDuration } from '#base/print-duration'
 import { shellCommand } from '#base/shell-command'
-import { printAge } from '#query/map/traffic-text'
 import type { AppliedReview } from '#wire/applied-record'
 import { CommandLine } from '../parts/command-line'
 import { useApplied } from './use-applied'
@@ -39,5 +40,5 @@ function AppliedStatus({ namespace }: { readonly namespace: AppliedReview['names
       </>
     )
   if (!recordedSince) return <span className="muted">{recordedSince === null ? 'no flows yet' : 'not enforced'}</span>
-  return <span className="muted">recording for {printAge((Date.now() - Date.parse(recordedSince)) / 1000)}</span>
+  return <span className="muted">recording for {printDuration(Date.now() - Date.parse(recordedSince))}</span>
 }

@@ -3,7 +3,7 @@
 import { LogOut } from 'lucide-react'
 import { type ReactNode, Suspense } from 'react'
 import { Link, Redirect, useLocation } from 'wouter'
-import { printAge } from '#query/map/traffic-text'
+import { printDuration } from '#base/print-duration'
 import { hasToken, isUnauthorized, setToken } from '../api/client'
 import { useServer } from '../api/use-server'
 import { IconButton } from '../parts/controls'
@@ -40,7 +40,11 @@ export function App(): ReactNode {
           <span
             className={`badge ${server.error ? 'bad' : age == null || age > 120 || gaps.length > 0 ? 'warn' : 'good not-narrow'}`}
           >
-            {server.error ? 'Broker unreachable' : age == null ? 'No recent flows' : `Newest flow ${printAge(age)} ago`}
+            {server.error
+              ? 'Broker unreachable'
+              : age == null
+                ? 'No recent flows'
+                : `Newest flow ${printDuration(age * 1000)} ago`}
           </span>
         )}
         {server.data?.isSample ? (

@@ -135,7 +135,7 @@ describeLab('flow capture', () => {
     const status = await run('status')
     expect(status).toContain('6 of 6 agents healthy')
     for (const { name } of nodes)
-      expect(status).toMatch(new RegExp(`^${name} +ok +\\d+s ago +bpf +disabled +2 +0 +\\d+s$`, 'm'))
+      expect(status).toMatch(new RegExp(`^${name} +ok +\\d+ seconds? ago +bpf +disabled +2 +0 +\\d+ seconds?$`, 'm'))
   })
 
   test('generate --fqdn allows the names that the pod resolved, and has no rule for failed connections', async () => {

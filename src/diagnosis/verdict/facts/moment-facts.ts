@@ -1,8 +1,9 @@
 /** The facts of the record at the time of an error: the owners of its addresses, the connections and the pod changes. */
 
 import { groupBy } from '#base/group-by'
+import { printDuration } from '#base/print-duration'
 import { joinWithLimit, pluralize } from '#base/text'
-import { parseTime, printSpan } from '#diagnosis/context/time-of-input'
+import { parseTime } from '#diagnosis/context/time-of-input'
 import { type Moment, momentMs, type OwnerThen, ownerThen, printTime } from '#diagnosis/evidence/moment'
 import { failuresOfSignals } from '#flows/flow-history'
 import type { FlowRecord } from '#wire/flow-record'
@@ -19,7 +20,7 @@ export function momentFacts(symptom: PlacedSymptom): readonly Fact[] {
   const connections = connectionsOf(symptom, moment, time)
   const failures = connections.filter(({ isFailure }) => isFailure)
   const successes = connections.filter(({ isFailure, isToTarget }) => !isFailure && (isToTarget || !failures[0]))
-  const near = `within ${printSpan(momentMs)} of ${printTime(time)}`
+  const near = `within ${printDuration(momentMs)} of ${printTime(time)}`
   // The pod that has the address says that it ran then.
   const isGap = ({ address, holder }: OwnerThen): boolean =>
     !holder && address === symptom.error.host && !symptom.isOwnerGone

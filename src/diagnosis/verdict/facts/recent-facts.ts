@@ -1,9 +1,10 @@
 /** What happened on the path near the time of an error: restarts, changes, Events and logged errors. None need be related. */
 
 import { printRef } from '#base/finding'
+import { printDuration } from '#base/print-duration'
 import type { Context } from '#diagnosis/context/context'
 import { eventsOf } from '#diagnosis/context/platform/events'
-import { parseTime, printSpan, timeOfInput } from '#diagnosis/context/time-of-input'
+import { parseTime, timeOfInput } from '#diagnosis/context/time-of-input'
 import { podSetOfPod } from '#diagnosis/dependencies/pod-sets'
 import { isRecentEvent } from '#diagnosis/evidence/events'
 import { latestChangeOf } from '#diagnosis/evidence/latest-change'
@@ -42,7 +43,7 @@ export function ageFacts(context: Context, symptom: PlacedSymptom): readonly Fac
   } = (!isOwnerGone && loggedFailureLike(context, located)) || {}
   const [first = 0, last = 0] = [times[0], times.at(-1)]
   if (pod !== undefined) {
-    const when = continues ? `in the last ${printSpan(until - first)}` : `until ${printSpan(until - last)} ago`
+    const when = continues ? `in the last ${printDuration(until - first)}` : `until ${printDuration(until - last)} ago`
     return [
       { source: 'log', text: `pod ${keyOf(pod.meta)} logged this error ${times.length} times ${when}`, time: last },
     ]
@@ -55,7 +56,7 @@ export function ageFacts(context: Context, symptom: PlacedSymptom): readonly Fac
   const isUndated = moment === undefined && timeOfInput(context) === 0
   if (time === undefined || !(isUndated || isOwnerGone || age > logWindowMs || (lacksZone && moment))) return []
   const zone = lacksZone ? ' if its time is in UTC' : ''
-  const old = isUndated ? `from ${printTime(time).slice(0, 10)}` : `${printSpan(age)} old${zone}`
+  const old = isUndated ? `from ${printTime(time).slice(0, 10)}` : `${printDuration(age)} old${zone}`
   const isUnowned = isOwnerGone && !ownerThen(symptom, error.host)?.holder && !ownerThen(symptom, error.host)?.previous
   const owner = isUnowned
     ? `; the owner that ${error.host} has now is newer, and ${moment ? 'none is recorded for that time' : 'only a broker (--broker) knows the earlier one'}`
@@ -93,7 +94,7 @@ export function startFacts(
   const when = (time: number): string =>
     context.now === undefined
       ? `at ${new Date(time).toISOString().replace('.000', '')}`
-      : `${printSpan(now - time)} ago`
+      : `${printDuration(now - time)} ago`
   return ends.flatMap((pods) => {
     const facts = pods.flatMap((pod) => {
       const name = `pod ${keyOf(pod.meta)}`
@@ -141,7 +142,7 @@ export function eventFacts(context: Context, question: Question, causes: readonl
     const time = parseTime(event?.time)
     const isOver = pods.some((pod) => pod.meta === meta && pod.isReady && parseTime(pod.readySince) >= time)
     if (event === undefined || isOver || quoted.some((ref) => ref && printRef(ref) === event.subject)) return []
-    const text = `Event ${event.reason} of ${event.subject}, ${printSpan(timeOfInput(context) - time)} ago`
+    const text = `Event ${event.reason} of ${event.subject}, ${printDuration(timeOfInput(context) - time)} ago`
     return [{ source: 'event', text, quote: maskLine(event.message) || undefined, time }]
   })
 }

@@ -1,4 +1,5 @@
 /** Prints matrices and matrix differences as text, CSV, DOT and Markdown. */
+import { printCsvCells } from '#base/csv'
 import { escapeMarkdown } from '#base/markdown'
 import { compareText, escapeControlCharacters, printLines } from '#base/text'
 import type { MatrixChange } from './diff-matrices'
@@ -12,13 +13,7 @@ export function printRow({ src, dst, conn }: MatrixRow): string {
 }
 
 export function printCsvRow({ src, dst, conn }: MatrixRow): string {
-  return [src.name, dst.name, conn].map(csvCell).join(',')
-}
-
-/** Quotes a cell as RFC 4180 requires. A leading apostrophe keeps a spreadsheet from evaluating the cell as a formula. */
-function csvCell(value: string): string {
-  const text = escapeControlCharacters(value).replace(/^[=+@-]/, "'$&")
-  return /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
+  return printCsvCells([src.name, dst.name, conn])
 }
 
 export function printMarkdownRow({ src, dst, conn }: MatrixRow): string {
@@ -72,7 +67,7 @@ export function printDiffText(changes: readonly MatrixChange[]): string {
 
 export function printDiffCsv(changes: readonly MatrixChange[]): string {
   const rows = changes.map(({ change, src, dst, before = '', after = '' }) => [change, src, dst, before, after])
-  return printLines([['change', 'src', 'dst', 'before', 'after'], ...rows].map((row) => row.map(csvCell).join(',')))
+  return printLines([['change', 'src', 'dst', 'before', 'after'], ...rows].map(printCsvCells))
 }
 
 export function printDiffMarkdown(changes: readonly MatrixChange[]): string {
