@@ -110,10 +110,14 @@ test('the compiler knows no needs, items or files', () => {
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
 })
 
-test('the store, the compiler and reconcile import nothing that knows flows or pods', () => {
-  const own = imports.filter(({ from }) => /^src\/policies\/(?:store|compile|reconcile)\//.test(from.path))
+test('the store, the compiler and the printer import nothing that knows flows or pods', () => {
+  const own = imports.filter(({ from }) =>
+    /^src\/policies\/(?:store|compile|reconcile|handwritten|print|write)\//.test(from.path),
+  )
   const wrong = own.filter(({ to }) =>
-    /^src\/policies\/(?!(?:findings|record|patterns|access|rules|trial|files|store|compile|reconcile)\/)/.test(to),
+    /^src\/policies\/(?!(?:findings|record|patterns|access|rules|trial|files|store|compile|reconcile|handwritten|print|write)\/)/.test(
+      to,
+    ),
   )
   expect(own.length).toBeGreaterThan(0)
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
@@ -129,9 +133,9 @@ test('only the parser and the upgrade read the lines of an earlier format', () =
   expect(readers.map(({ path }) => path).filter((path) => !permitted.test(path))).toEqual([])
 })
 
-test('only reconcile edits a policy', () => {
-  const callers = files.filter(({ text }) => /\beditPolicy\(/.test(text)).map(({ path }) => dirname(path))
-  expect([...new Set(callers)]).toEqual(['src/policies/reconcile'])
+test('only print and handwritten edit a policy', () => {
+  const callers = files.filter(({ text }) => /(?<!function )\beditPolicy\(/.test(text)).map(({ path }) => dirname(path))
+  expect([...new Set(callers)]).toEqual(['src/policies/handwritten', 'src/policies/print'])
 })
 
 test('only words and the front ends put a review into sentences', () => {

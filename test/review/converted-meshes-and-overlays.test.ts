@@ -129,18 +129,3 @@ describe.each([
     expect(await stateOfOthers()).toEqual(before)
   })
 })
-
-describe('a merge conflict in a policy of an overlay', () => {
-  const file = 'shop.web-deployment.networkpolicy.yaml'
-
-  test('is repaired by --reprint in an earlier format, where the lines win in that policy', async () => {
-    const overlay = openRecordings(releasedShop)('overlays/production')
-    const before = overlay.policies()
-    const text = overlay.files()[file]
-    overlay.write(file, text.slice(0, text.search(/(?<=\n {2}egress:\n(?:.*\n)*?.*# rule \w+\n)/)))
-    expect(overlay.policies()).not.toEqual(before)
-    await overlay.review('--reprint', file)
-    expect([overlay.policies(), overlay.formats()]).toEqual([before, ['format 3']])
-    expect(await overlay.compile('--check')).toMatchObject(succeeded)
-  })
-})

@@ -26,15 +26,14 @@ describe('a denied range of ports', () => {
     expect(await shop.can('shop/web', 'shop/cold:50000')).toBe(true)
   })
 
-  test('is a question again if its line is deleted under a group, and the listed choice works', async () => {
+  test('opens for its member once the deletion of its line under a group is compiled', async () => {
     const shop = decisionsCase('ports')
     await shop.review('--allow', 'usual', '--deny', ids.rangeOfHot, '--allow', ids.rangeOfCold)
     await shop.review(...group)
     const file = 'policies/portolan-access.txt'
     shop.write(file, withoutId(shop.read(file), ids.rangeOfHot))
-    const [question] = (await shop.review()).items.filter(({ kind }) => kind === 'denied')
-    const answered = await shop.review(...question.choices.find(({ verb }) => verb === 'allow').args)
-    expect(answered.items.map(({ code }) => code)).not.toContain('connection-denied')
+    expect(await shop.can('shop/web', 'shop/hot:34611')).toBe(false)
+    expect((await shop.run('policy compile ./policies')).err).toBe('')
     expect(await shop.can('shop/web', 'shop/hot:34611')).toBe(true)
   })
 

@@ -74,10 +74,9 @@ describe('the conflict of two branches in a policy', () => {
     })
   })
 
-  test.each(['compile', '--reprint'])('is repaired to the policies of both decisions by %s', async (way) => {
+  test('is repaired to the policies of both decisions by policy compile', async () => {
     const { ours, both } = await merged()
-    const repairing = way === 'compile' ? ours.run('policy compile ./policies') : ours.review(way, ours.path(ofDb))
-    expect((await repairing).err).toBe('')
+    expect((await ours.run('policy compile ./policies')).err).toBe('')
     expect(ours.policies()).toEqual(both.policies())
   })
 
@@ -100,7 +99,7 @@ describe('the conflict of two branches in a policy', () => {
     const { ours } = await merged()
     const edited = `${ours.read(ofDb)}    - from: [{podSelector: {matchLabels: {app: backup}}}]\n`
     ours.write(ofDb, edited)
-    expect([(await ours.review('--reprint', ours.path(ofDb))).code, ours.read(ofDb)]).toEqual([2, edited])
+    expect([(await ours.run('policy compile ./policies')).code, ours.read(ofDb)]).toEqual([2, edited])
   })
 })
 

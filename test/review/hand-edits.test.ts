@@ -48,13 +48,13 @@ describe.each([
     expect([(await shop.compile()).code, shop.specs()]).toEqual([0, before])
   })
 
-  test('an added rule stops it, with the line that keeps the rule and the command that deletes it', async () => {
+  test('an added rule stops it, with the line that keeps the rule and the way to discard it', async () => {
     const shop = await open()
     shop.edit(ofDb, (text) => text + ruleForWeb)
     const before = shop.files()
     const { code, err } = await shop.compile()
     expect([code, shop.files()]).toEqual([2, before])
-    expect(err).toMatch(/allow shop\/web -> shop\/db:5432.*policy block shop\/web shop\/db:5432/s)
+    expect(err).toMatch(/allow shop\/web -> shop\/db:5432.*delete it from the policy.*policy compile/s)
   })
 
   test.each([
@@ -95,7 +95,7 @@ describe('a deleted line', () => {
     const shop = await closedSource()
     shop.dropComments()
     shop.deleteLine(ofShop, 'allow shop/api -> shop/db')
-    expect(await shop.compile()).toMatchObject({ code: 2, err: expect.stringContaining('policy block shop/api') })
+    expect(await shop.compile()).toMatchObject({ code: 2, err: expect.stringContaining('no line has the egress rule') })
   })
 
   test('of a wait blocks its connection, which is a question again', async () => {
@@ -176,17 +176,98 @@ test('a typed line is no exception to a guarantee', async () => {
   expect((await shop.review()).code).toBe(1)
 })
 
-test('another write leaves a typed line uncompiled, and warns of it', async () => {
-  const shop = await closedSource()
-  shop.type(ofShop, 'allow shop/web -> shop/db:5432')
-  expect(await shop.allow('shop/mail', 'shop/db:5432')).toMatchObject({
-    out: expect.stringContaining('policy compile'),
+describe('a write besides policy compile', () => {
+  type Shop = Awaited<ReturnType<typeof closedSource>>
+  const edits = [
+    {
+      name: 'a typed line',
+      edit: (shop: Shop) => shop.type(ofShop, 'allow shop/web -> shop/db:5432'),
+      message: 'No rule has shop/web -> shop/db:5432',
+    },
+    {
+      name: 'a deleted line',
+      edit: (shop: Shop) => shop.deleteLine(ofShop, 'allow shop/api -> shop/db'),
+      message: 'A rule still admits shop/api -> shop/db:5432',
+    },
+    {
+      name: 'a deleted policy',
+      edit: (shop: Shop) => rmSync(shop.path(ofDb)),
+      message: 'No rule has shop/api -> shop/db:5432',
+    },
+    {
+      name: 'an added rule',
+      edit: (shop: Shop) => shop.edit(ofDb, (text) => text + ruleForWeb),
+      message: '    allow shop/web -> shop/db:5432\n',
+    },
+    {
+      name: 'a changed port',
+      edit: (shop: Shop) => shop.edit(ofDb, (text) => text.replace('port: 5432', 'port: 5433')),
+      message: '    allow shop/api -> shop/db:5433\n',
+    },
+  ]
+  const writes = [
+    { command: 'policy allow', write: (shop: Shop) => shop.allow('shop/mail', 'shop/web:8080') },
+    { command: 'policy block', write: (shop: Shop) => shop.block('shop/web', 'shop/api') },
+    { command: 'a review', write: (shop: Shop) => shop.review('--allow', 'shop/mail -> shop/api:9090') },
+  ]
+
+  test.each(edits.flatMap((edit) => writes.map((write) => ({ ...edit, ...write }))))(
+    '$command writes nothing after $name',
+    async ({ edit, write, message }) => {
+      const shop = await closedSource()
+      edit(shop)
+      const before = shop.files()
+      expect(await write(shop)).toMatchObject({ code: 2, err: expect.stringContaining(message) })
+      expect(shop.files()).toEqual(before)
+    },
+  )
+
+  test.each(writes)('$command prints the command that compiles its directory', async ({ write }) => {
+    const shop = await closedSource()
+    shop.type(ofShop, 'allow shop/web -> shop/db:5432')
+    expect((await write(shop)).err).toMatch(/portolan policy compile \S*policies$/m)
   })
-  expect([await shop.works('shop/web', 'shop/db:5432'), await shop.works('shop/mail', 'shop/db:5432')]).toEqual([
-    false,
-    true,
-  ])
-  expect(shop.read(ofShop)).toContain('allow shop/web -> shop/db:5432')
+
+  test.each(writes)('$command names the policy whose comments it drops', async ({ write }) => {
+    const shop = await closedSource()
+    for (const name of ['web', 'api'])
+      shop.edit(ofDb.replace('db', name), (text) => text.replace('spec:\n', '$&  # Ask the shop team.\n'))
+    expect(JSON.stringify(await write(shop))).toMatch(/Your comments inside the spec of/)
+  })
+
+  test('goes ahead if the command itself settles the difference', async () => {
+    const shop = await closedSource()
+    const before = shop.specs()
+    shop.edit(ofDb, (text) => text + ruleForWeb)
+    expect((await shop.block('shop/web', 'shop/db:5432')).code).toBe(0)
+    rmSync(shop.path(ofDb))
+    expect([(await shop.allow('shop/api', 'shop/db:5432')).code, shop.specs()]).toEqual([0, before])
+  })
+
+  test('is not stopped by an edit in another namespace', async () => {
+    const shop = await closedSource()
+    shop.edit(ofDb, (text) => text + ruleForWeb)
+    expect((await shop.allow('pay/gateway', 'pay/ledger:9001')).code).toBe(0)
+    expect(shop.read(ofDb)).toContain(ruleForWeb)
+  })
+
+  test('keeps an accepted rule, which 0.13.0 has stored as a line without a rule', async () => {
+    const shop = await closedSource()
+    shop.edit(ofDb, (text) => text + ruleForWeb)
+    shop.type(ofShop, 'allow shop/app=web -> shop/app=db:5432 | by=accepted only=ingress')
+    expect((await shop.allow('shop/mail', 'shop/db:5432')).code).toBe(0)
+    expect([shop.read(ofDb), (await shop.compile('--check')).err]).toEqual([expect.stringContaining('app: web'), ''])
+  })
+})
+
+test('a review that decides nothing judges an edited policy as it is, also if it assumes a default deny', async () => {
+  const shop = await closedSource()
+  shop.edit(ofDb, (text) => text + ruleForWeb)
+  rmSync(shop.path('policies/shop/zz-shop.default-deny-ingress.networkpolicy.yaml'))
+  const before = shop.files()
+  const { items } = await shop.review()
+  expect(items.map(({ code }) => code)).toEqual(expect.arrayContaining(['rule-exceeds', 'default-deny-missing']))
+  expect([(await shop.review('--allow', 'usual')).code, shop.files()]).toEqual([2, before])
 })
 
 test('a line of the review for any client is no conflict with a guarantee that the other end keeps', async () => {

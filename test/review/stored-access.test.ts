@@ -75,15 +75,15 @@ describe('a rule that a person widens', () => {
   const widen = (text: string): string =>
     text.replace(/- podSelector: (.*app: api.*)/, '- {namespaceSelector: {}, podSelector: $1}')
 
-  test('is listed, also after another write, until it is accepted', async () => {
+  test('is listed until it is accepted, and then outlasts a write', async () => {
     const { review, edit, read } = await closedShop()
     edit(ofDb, widen)
-    await review('--allow', 'shop/web -> shop/mail:25')
     const { code, items } = await review()
     expect([code, items.map(({ title }) => title)]).toEqual([0, ['*/app=api -> shop/app=db on 5432']])
     expect((await review('--allow', items[0].id)).items).toEqual([])
-    expect(read(access)).toMatch(/ \*\/app=api -> shop\/app=db:5432 .*by=accepted/)
-    expect((await review()).items).toEqual([])
+    expect(read(access)).toMatch(/ \*\/app=api -> shop\/db:5432 .*by=adopted/)
+    expect((await review('--allow', 'shop/mail -> shop/db:5432')).items).toEqual([])
+    expect(read(ofDb)).toContain('namespaceSelector: {}')
   })
 
   test('can be removed, and its connection then has its decided rule again', async () => {
@@ -233,8 +233,11 @@ describe('--remove with a pattern', () => {
   })
 
   test('leaves a shared rule of the server, and edits the client', async () => {
-    const { review, edit, evaluate } = await closedShop()
-    edit(ofDb, (text) => text.replace(/- podSelector: .*app: api.*/, '- podSelector: {}'))
+    const { review, write, evaluate } = await closedShop()
+    write(
+      'policies/ours.yaml',
+      'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: ours, namespace: shop}\nspec:\n  podSelector: {matchLabels: {app: db}}\n  ingress: [{from: [{podSelector: {}}], ports: [{port: 5432}]}]\n',
+    )
     expect((await review('--remove', 'shop/web -> *')).err).toBe('')
     expect(await evaluate('shop/deploy/web', 'shop/deploy/api:8080')).toBe(1)
     expect(await evaluate('shop/deploy/api', 'shop/deploy/db:5432')).toBe(0)

@@ -170,17 +170,15 @@ describe('the work of a person', () => {
       ['--group', group],
       ['--remove', group],
     ],
-  ])('in a policy of Portolan outlasts %j', async (...commands) => {
-    const { review, read, write, evaluate } = writerCase('search')
+  ])('in the metadata of a policy of Portolan outlasts %j', async (...commands) => {
+    const { review, read, write } = writerCase('search')
     await review(...allow('usual'))
-    const [ofDb, ofWeb] = ['db-statefulset', 'web-deployment'].map((name) => `policies/shop.${name}.networkpolicy.yaml`)
-    const added = '    # The backup needs this.\n    - from: [{podSelector: {matchLabels: {app: backup}}}]\n'
-    write(ofDb, read(ofDb).replace('annotations: {', 'annotations: {team: data, ') + added)
-    write(ofWeb, read(ofWeb).replace(/^ {2}egress:\n.*/ms, ''))
+    const ofDb = 'policies/shop.db-statefulset.networkpolicy.yaml'
+    const added = '# Ask the database team.\n'
+    write(ofDb, added + read(ofDb).replace('annotations: {', 'annotations: {team: data, '))
     for (const words of commands) expect((await review(...words)).err).toBe('')
     expect(read(ofDb)).toContain(added)
     expect(read(ofDb)).toContain('team: data')
-    expect(await evaluate('web', 'db:5432')).toBe('denied')
   })
 })
 

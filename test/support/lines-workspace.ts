@@ -3,11 +3,11 @@ import { printAccess } from '#policies/access/access-text'
 import type { PlacedAccess } from '#policies/compile/compiled-rule'
 import { editPolicies } from '#policies/reconcile/edit-workspace'
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
-import { type LinesChange, reconcile } from '#policies/reconcile/reconcile'
 import { folderOf } from '#policies/reconcile/target'
 import { type CompiledNamespace, compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { storedInputOf } from '#policies/store/decision-store'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
+import { type LinesChange, rewriteNamespace } from '#policies/write/rewrite-namespace'
 
 /** The texts of the policies, by their paths. */
 export type Files = ReadonlyMap<string, string>
@@ -56,18 +56,19 @@ export function shopOf(
   return { ...compiledNamespaceOf(workspace, 'shop'), workspace }
 }
 
-/** Returns the policies of shop after `reconcile`. */
-export function reconciled(files: Files, change: Pick<LinesChange, 'before' | 'after'> & Partial<LinesChange>): Files {
+/** Returns the policies of shop after a write. */
+export function rewritten(files: Files, change: Pick<LinesChange, 'before' | 'after'> & Partial<LinesChange>): Files {
   const { workspace, target } = shopOf([], files)
-  const whole = { allowed: new Set<string>(), closes: [], parts: [], ...change }
-  return editPolicies(workspace, ['shop'], (_folder, edits) => reconcile(target, whole, edits)).workspace.get('shop')
-    .files
+  const whole = { closes: [], parts: [], ...change }
+  return editPolicies(workspace, ['shop'], (_folder, edits) => rewriteNamespace(target, whole, edits)).workspace.get(
+    'shop',
+  ).files
 }
 
 /** Returns the policies that close shop with these lines. */
 export function policiesFor(rows: readonly string[]): Files {
   const before = { permits: [], notes: [] }
-  return reconciled(new Map(), { before, after: shopOf(rows).lines, closes: ['ingress', 'egress'] })
+  return rewritten(new Map(), { before, after: shopOf(rows).lines, closes: ['ingress', 'egress'] })
 }
 
 export const fileOf = (workload: string): string => `shop.${workload}-deployment.networkpolicy.yaml`

@@ -151,7 +151,7 @@ export async function runReview(
       : {
           directory,
           store: await openPolicies(directory, reading, namespace).catch((error) =>
-            Promise.reject(withRepair(error, directory, command)),
+            Promise.reject(withRepair(error, directory)),
           ),
         }
   const printing = {
@@ -164,11 +164,15 @@ export async function runReview(
     listsUsual,
     write,
   }
-  if (files === undefined || !reading.isOwnCluster) return reviewDirectory(io, context, decisions, printing)
+  const review = (): Promise<ExitCode> =>
+    reviewDirectory(io, context, decisions, printing).catch((error) =>
+      Promise.reject(withRepair(error, directory ?? '.')),
+    )
+  if (files === undefined || !reading.isOwnCluster) return review()
   const { rejectSeveralClusters, reviewEachCluster } = await import('./review-each-cluster')
   if (decisions.length === 0) return reviewEachCluster(io, context, files.store, { ...printing, commandOf })
   rejectSeveralClusters(files.store, flags.namespace)
-  return reviewDirectory(io, context, decisions, printing)
+  return review()
 }
 
 function chartOptions({ charts, download, values = [] }: ReviewFlags): string {
@@ -265,7 +269,7 @@ function repeatOptions(command: Command): string {
     const name = option.attributeName()
     if (
       command.getOptionValueSource(name) !== 'cli' ||
-      /^(?:base|ask|allow|deny|never|enforce|except|remove|reprint|reason|interactive|web|output|namespace|allNamespaces)$/.test(
+      /^(?:base|ask|allow|deny|never|enforce|except|remove|reason|interactive|web|output|namespace|allNamespaces)$/.test(
         name,
       ) ||
       // The browser can change these, and adds them itself.

@@ -7,14 +7,13 @@ import type { AnswerVerb } from '#policies/items/choices'
 import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
 import { anyArrow } from '#policies/patterns/typed-text'
 import { wordOfGroup } from '#policies/plans/choose-groups'
-import { wordOfReprint } from '#policies/plans/reprint-word'
 import type { GivenDecision } from '#query/review/given-decisions'
 import { asText, repeatableOption } from '../options'
 import { patternHelp, reviewPatternHelp } from './pattern-help'
 
 /** A decision or a reason, in the order of the command line. */
 type Word = {
-  readonly verb: AnswerVerb | 'reason' | 'except' | 'group' | 'enforce' | 'never' | 'reprint'
+  readonly verb: AnswerVerb | 'reason' | 'except' | 'group' | 'enforce' | 'never'
   readonly text: string
 }
 
@@ -37,7 +36,6 @@ export function addDecisionOptions(command: Command): () => readonly GivenDecisi
     'id|unused|gone|pattern|pods',
     'Delete a rule, the unused rules that are safe to delete, those whose client or server is gone, the access of a PATTERN, or a group; may repeat',
   )
-  add('reprint', 'file', "Write this policy of Portolan's again from portolan-access.txt, as after a merge; may repeat")
   add('reason', 'text', 'Store a reason. Put it after the decisions that it explains; may repeat')
   command.addHelpText('after', `${patternHelp}\n${reviewPatternHelp}`)
   return () => attachReasons(words)
@@ -70,14 +68,13 @@ function attachReasons(words: readonly Word[]): readonly GivenDecision[] {
   return [...decisions, ...group]
 }
 
-function decisionOf(verb: AnswerVerb | 'group' | 'enforce' | 'never' | 'reprint', text: string): GivenDecision {
+function decisionOf(verb: AnswerVerb | 'group' | 'enforce' | 'never', text: string): GivenDecision {
   if (verb === 'never') {
     // The error of a mistyped pattern then names this flag.
     parsePattern(text, '--never')
     return { verb: 'deny', id: text }
   }
   if (verb === 'deny' && looksLikePattern(text)) throw refuseDeniedPattern(text)
-  if (verb === 'reprint') return { verb: 'allow', id: wordOfReprint(text) }
   if (verb === 'group') return { verb: 'allow', id: wordOfGroup(text) }
   return verb === 'enforce' ? { verb: 'deny', id: text, isEnforced: true } : { verb, id: text }
 }

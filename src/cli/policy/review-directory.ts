@@ -3,10 +3,11 @@
 import type { Finding } from '#base/finding'
 import type { Context } from '#diagnosis/context/context'
 import { reviewFinding } from '#policies/findings/review-findings'
+import { filesWithLostComments } from '#policies/print/own-notes'
 import { usualId } from '#policies/review/questions/question'
 import { type ClusterReview, queryReviewer } from '#policies/review/review-cluster'
 import { appliedInput, convertedPathsOf } from '#policies/store/workspace'
-import { wordConversion } from '#policies/words/lay-out-lines'
+import { wordConversion, wordLostComments } from '#policies/words/lay-out-lines'
 import { writeTerminal } from '#policies/words/write-terminal'
 import type { Decide, Reviews } from '#query/inbox/prove-session'
 import {
@@ -61,7 +62,7 @@ export async function reviewDirectory(
   if (interaction !== undefined) answers?.change([], interaction.settled)
   if (review.isCluster && given.length > 0 && review.paths.size === 0)
     io.err(`no file was changed, because ${whyUnchanged(review, given)}\n`)
-  const ofWrite = store === undefined ? [] : conversionFindings(store, review)
+  const ofWrite = store === undefined ? [] : writeFindings(store, review)
   return printReview(io, review, { ...setting, cluster: context.cluster, findings: [...findings, ...ofWrite] })
 }
 
@@ -153,13 +154,17 @@ function whyUnchanged({ outcome, unusedRemoval }: ClusterReview, given: readonly
   return `the files already allow ${settled.map(({ id }) => id).join(' and ')}; if the cluster blocks that, apply the files`
 }
 
-/** A release before 0.13.0 stops at the present format, so the user must know before the merge. */
-function conversionFindings(store: PolicyStore, { workspace, paths }: ClusterReview): readonly Finding[] {
+/** Returns what a write has changed besides its decisions. A release before 0.13.0 stops at the present format. */
+function writeFindings(store: PolicyStore, { workspace, paths }: ClusterReview): readonly Finding[] {
   if (paths.size === 0) return []
   const given = new Map([...workspace.keys()].map((name) => [name, store.filesOf(name)]))
   const converted = convertedPathsOf(given, workspace)
-  if (converted.length === 0) return []
-  return wordConversion(converted, guardsOnlyDecisions(store.repository.root)).map((message) =>
-    reviewFinding('review.format-converted', { message }),
-  )
+  const conversion = converted.length === 0 ? [] : wordConversion(converted, guardsOnlyDecisions(store.repository.root))
+  const reprinted = filesWithLostComments(given, { workspace, paths })
+  return [
+    ...conversion.map((message) => reviewFinding('review.format-converted', { message })),
+    ...(reprinted.length === 0
+      ? []
+      : [reviewFinding('review.comments-dropped', { message: wordLostComments(reprinted) })]),
+  ]
 }

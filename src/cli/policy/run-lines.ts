@@ -70,13 +70,21 @@ export async function runLines(
     const withManifests = { ...flags, hasManifests: deploysWorkloads(store) }
     return { ...(await withObjects(io, directory, withManifests, (objects) => runOn(workspace, objects))), store }
   }
-  const { report: found, edited, store } = await decide(await open(allowedEndsOf(choice, flags)))
+  const {
+    report: found,
+    edited,
+    store,
+  } = await decide(await open(allowedEndsOf(choice, flags))).catch((error) =>
+    Promise.reject(withRepair(error, directory)),
+  )
   const isCheck = action.kind === 'check'
   if (!isCheck) await store.write(edited)
   const changed = [...new Set(listChangedFiles(edited, store).map(({ path }) => path))]
   // Another order of the lines, or their conversion, is no disagreement.
   const paths = isCheck ? changed.filter((path) => !isReviewFile(path)) : changed
-  const warnings = found.warnings.filter(({ kind }) => !isCheck || kind !== 'converted')
+  const warnings = found.warnings.filter(
+    ({ kind }) => !isCheck || (kind !== 'converted' && kind !== 'comments-dropped'),
+  )
   const report: LinesReport = { ...found, warnings, status: isCheck && paths.length > 0 ? 'not-ready' : found.status }
   const layout = {
     action,

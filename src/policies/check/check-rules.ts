@@ -13,8 +13,9 @@ import { isStatedRow } from '#policies/store/lines/row'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
+import { lineOfRule } from '#policies/write/refuse-edits'
 import type { ComparedNamespace } from './compare-source'
-import { compareSource, describeDifferences, lineOfRule } from './compare-source'
+import { compareSource, describeDifferences } from './compare-source'
 import type { RulesDiffer } from './verdict'
 
 /** Rules that only have another form admit what the lines say, and are no conflict. */

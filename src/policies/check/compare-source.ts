@@ -1,20 +1,15 @@
 /** Compares the lines of a cluster's files with their policies, and names the connections that differ. */
 
-import { undefinedOnError } from '#base/failure'
 import type { Access } from '#policies/access/access'
 import { subjectSideOf } from '#policies/access/access'
 import { accessSides } from '#policies/access/access-line'
 import { beyond, isSameEnd, within } from '#policies/access/beyond'
-import { parsePattern } from '#policies/patterns/parse-pattern'
 import type { LineComparison } from '#policies/reconcile/compare-lines'
 import { compareLines } from '#policies/reconcile/compare-lines'
-import type { WrittenRule } from '#policies/reconcile/own-policies'
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { settleLines } from '#policies/reconcile/settle-lines'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
-import { printWithFields } from '#policies/store/line-fields'
-import type { WorkloadTable } from '#policies/store/lines/workload-line'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
@@ -47,7 +42,7 @@ export function compareNamespace(
     ...compiled,
     lines,
     storedLines,
-    comparison: compareLines(compiled.target, compiled.line, lines, storedLines),
+    comparison: compareLines(compiled.target, compiled.line, lines),
   }
 }
 
@@ -96,19 +91,4 @@ export function describeDifferences(workspace: Workspace, compared: readonly Com
       comparison.unclosed.map((direction) => `${direction} of ${line.name}`),
     ),
   }
-}
-
-/** Returns the line that would keep a rule which a person has added. */
-export function lineOfRule(table: WorkloadTable, rule: WrittenRule): string {
-  const line = `allow ${wordsOfAccess(table, rule).join(' -> ')}`
-  return isOfPattern(table, rule)
-    ? line
-    : printWithFields(line, { by: 'adopted', only: rule.direction, for: 'none', lookups: rule.lookup })
-}
-
-export function isOfPattern(table: WorkloadTable, rule: WrittenRule): boolean {
-  return (
-    rule.lookup === undefined &&
-    undefinedOnError(() => parsePattern(wordsOfAccess(table, rule).join(' -> '), '')) !== undefined
-  )
 }

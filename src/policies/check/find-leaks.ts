@@ -1,6 +1,5 @@
 /** Finds the rules of the files through which some access passes. It compares selectors, so it can be uncertain. */
 
-import { printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { tunnelPorts } from '#network/istio/membership'
 import type { Direction } from '#network/policy/rules/policy-rule'
@@ -12,7 +11,7 @@ import type { RuleAccess } from '#policies/access/access-of'
 import { accessOf, deniedAccessOf, subjectOfPolicy } from '#policies/access/access-of'
 import { beyond, containsEnd, within } from '#policies/access/beyond'
 import { mayOverlap, sharesPorts } from '#policies/access/overlap'
-import { findPolicyPlace, lineOfField } from '#policies/files/policy-files'
+import { placeOfField } from '#policies/reconcile/generated-policies'
 import { folderOf } from '#policies/reconcile/target'
 import { compiledNamespaceOf, isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
 import type { WorkloadTable } from '#policies/store/lines/workload-line'
@@ -124,9 +123,5 @@ function admittingRulesOf(
 
 /** Returns the file and the line of a rule. */
 export function placeOfRule(workspace: Workspace, { policy, peerPath }: RuleAccess): string {
-  const { files, parsed, root } = folderOf(workspace, policy.namespace ?? '')
-  const place = findPolicyPlace(files, parsed, policy)
-  return place === undefined
-    ? (parsed.manifests.get(printRef(policy))?.origin.file ?? '')
-    : `${root}${place.file}:${lineOfField(files, place, peerPath)}`
+  return placeOfField(folderOf(workspace, policy.namespace ?? ''), policy, peerPath)
 }

@@ -8,7 +8,7 @@ import { printAccess, printAccessEnd } from '#policies/access/access-text'
 import type { NamespaceLines } from '#policies/store/permits'
 import type { CompilePlatform } from '#policies/store/platform'
 import { applyPrecedence } from './apply-precedence'
-import type { CompiledRule } from './compiled-rule'
+import type { CompiledRule, PlacedAccess } from './compiled-rule'
 import { joinRules, keyOfPlaced } from './compiled-rule'
 import { dropCovered } from './drop-covered'
 import { formsOfPermit, homeOfPermit } from './permit-forms'
@@ -70,4 +70,13 @@ function copiesOfDnsRule(rules: readonly CompiledRule[]): readonly CompiledRule[
 function isWithoutProxy(rules: readonly CompiledRule[]): (copy: CompiledRule) => boolean {
   const proxied = new Set(rules.filter(({ lookup }) => lookup !== undefined).map(printAccess))
   return (copy) => !proxied.has(printAccess(copy))
+}
+
+/** Returns the compiled rule that a rule of the files is, or undefined if a person has written it. */
+export function compiledRuleOf(
+  { rules, covered, denied }: Compilation,
+  written: PlacedAccess,
+): CompiledRule | undefined {
+  const key = keyOfPlaced(written)
+  return rules.get(key) ?? covered.get(key) ?? denied.get(key)
 }

@@ -82,6 +82,12 @@ export const reviewFindings = {
     meaning: 'A write has converted a directory to format 3, which a release before 0.13.0 refuses.',
     fix: 'Upgrade Portolan in CI before you merge, and let CODEOWNERS name portolan-*.txt.',
   },
+  'review.comments-dropped': {
+    severity: 'warning',
+    meaning:
+      "A write has printed one of Portolan's policies anew, without the comments that a person had put in its spec.",
+    fix: 'Put such a comment above the policy, or beside its line in portolan-access.txt.',
+  },
   'review.rule-stays': {
     severity: 'warning',
     meaning: 'A change deletes a line of the stored access, and a rule still admits that connection.',

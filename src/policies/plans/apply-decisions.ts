@@ -2,12 +2,13 @@
 
 import { groupBy } from '#base/group-by'
 import { FlagError } from '#diagnosis/context/query-error'
-import { directions } from '#policies/access/access'
+import { accessIn, directions } from '#policies/access/access'
 import { namespacesOfLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
+import { compile } from '#policies/compile/compile'
 import { keyOfPlaced } from '#policies/compile/compiled-rule'
 import { patternsWith } from '#policies/decisions/stated-patterns'
 import { linesWithId } from '#policies/decisions/stored-ends'
@@ -18,7 +19,6 @@ import type { Item, ListedItem } from '#policies/items/item'
 import { replacesRules } from '#policies/items/join-open-rules'
 import { listItems } from '#policies/items/list-items'
 import type { Need } from '#policies/needs/need'
-import { compileFiles } from '#policies/reconcile/compile-files'
 import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -94,8 +94,10 @@ function withDenialsCompiled(
   const assessment = assess(decided.workspace, given.judged)
   const namespaces = stored.flatMap(namespacesOfLine).filter((name) => isHeld(assessment, name))
   const edited = changeLines(assessment, namespaces, (view, lines) => {
-    const { denied } = compileFiles(targetOfView(view), lines)
-    return writtenRulesOf(view).some((rule) => denied.has(keyOfPlaced(rule))) ? { lines } : undefined
+    const { denied } = compile(lines, targetOfView(view).platform)
+    return writtenRulesOf(view).some((rule) => denied.has(keyOfPlaced(rule)))
+      ? { lines, withdrawn: stored.flatMap(accessIn) }
+      : undefined
   })
   return { ...decided, ...editedSince(given.workspace, followAcceptances(assessment, edited, assess).workspace) }
 }

@@ -1,8 +1,9 @@
-/** The one way in which a step of a command changes policies: it changes the stored lines, and reconciles the files with them. */
+/** The one way in which a step of a command changes policies: it changes the stored lines, and prints the policies from them. */
 
 import { groupBy } from '#base/group-by'
 import { printDay } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import type { Access } from '#policies/access/access'
 import { accessIn } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import { deniesSet } from '#policies/access/access-line'
@@ -11,17 +12,22 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
+import { compile } from '#policies/compile/compile'
 import { presentTimeOf } from '#policies/decisions/waits'
 import type { ClosedPart } from '#policies/items/item'
 import { accessOfParts, pathOfPart } from '#policies/items/part-access'
+import { printDefaultDenies } from '#policies/print/print-namespace'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editPolicies, rejectTemplates } from '#policies/reconcile/edit-workspace'
-import { reconcile } from '#policies/reconcile/reconcile'
+import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { keyOfPermit, namespaceOfPermit, withFacts } from '#policies/store/permits'
 import { isUndoneDenial } from '#policies/store/upgrade/second-copies'
 import type { StagedLines, Workspace } from '#policies/store/workspace'
-import { answeredLinesOf, storedLinesOf, withoutDeniedWaits } from './stored-lines'
+import { withAcceptedRules } from '#policies/write/accepted-rules'
+import { refusalOfOverwrite, refusalOfWrite } from '#policies/write/refuse-edits'
+import { rewriteNamespace } from '#policies/write/rewrite-namespace'
+import { answeredLinesOf, storedLinesOf, storedRulesOf, withoutDeniedWaits } from './stored-lines'
 
 export type NamespaceChange = {
   /** Replaces the lines. */
@@ -30,6 +36,8 @@ export type NamespaceChange = {
   readonly allowed?: readonly Permit[]
   /** The connections that the user has just allowed, and that need no rule. */
   readonly noted?: readonly AccessLine[]
+  /** What the user has just denied or removed. */
+  readonly withdrawn?: readonly Access[]
   /** The directions that get a default deny. */
   readonly closes?: readonly Direction[]
   /** The rules without a line that the user removes. */
@@ -48,20 +56,33 @@ export function changeLines(
     const current = withoutDeniedWaits(view, answeredLinesOf(view))
     const wanted = change(view, current)
     if (wanted === undefined) return
-    const { lines = current, allowed = [], noted = [], closes = [], parts = [] } = wanted
-    const after = withAllowed(view, lines, { permits: allowed, notes: noted })
-    const keys = new Set(allowed.map((permit) => keyOfPermit(permit)))
-    reconcile(
-      targetOfView(view),
-      { before: storedLinesOf(view), after, allowed: keys, closes, parts: parts.map(pathOfPart) },
-      edits,
-    )
+    const { lines = current, allowed = [], noted = [], withdrawn: named = [], closes = [], parts = [] } = wanted
+    const target = targetOfView(view)
+    const before = storedLinesOf(view)
+    const removed = accessOfParts(view.workspace, parts)
+    const after = withAcceptedRules(target, withAllowed(view, lines, { permits: allowed, notes: noted }), removed)
+    const refusal = refusalIn(view, { before, after, closes, allowed, withdrawn: [...removed, ...named] })
+    if (refusal === undefined) rewriteNamespace(target, { before, after, closes, parts: parts.map(pathOfPart) }, edits)
+    else if (closes.length === 0) throw refusal
+    // A review that decides nothing still judges the files as they are.
+    else
+      printDefaultDenies(target, { before: storedRulesOf(view), after: compile(after, target.platform), closes }, edits)
     // The default deny of a template is only assumed.
     if (closes.length === 0) rejectTemplates(view, edits)
-    const withdrawn = [...(view.input.staged?.withdrawn ?? []), ...accessOfParts(view.workspace, parts)]
-    staged.set(view.namespace, { ...after, withdrawn })
+    const withdrawn = [...(view.input.staged?.withdrawn ?? []), ...removed]
+    staged.set(view.namespace, { ...after, disabled: before.disabled, withdrawn, refusal })
   })
   return { workspace: withStaged(workspace, staged), paths }
+}
+
+/** The policies were printed for the platform of the access file, which the cluster can have left since. */
+function refusalIn(view: Assessed, change: Parameters<typeof refusalOfWrite>[2]): Error | undefined {
+  const { workspace, namespace, input } = view
+  if (input.staged !== undefined && input.staged.refusal === undefined) return undefined
+  const stored = compiledNamespaceOf(workspace, namespace)
+  return stored === undefined
+    ? refusalOfOverwrite(workspace, targetOfView(view), [])
+    : refusalOfWrite(workspace, stored.target, change)
 }
 
 /** Adds what the user has allowed to the namespaces whose policies get its rules. */

@@ -31,7 +31,6 @@ import { statePattern } from '#policies/store/pattern-decisions'
 import { podsOfWord } from './choose-groups'
 import type { Choices } from './choose-items'
 import { portsOfRule } from './pattern-rules'
-import { fileOfWord } from './reprint-word'
 
 /** `ids` are the other decisions. A pattern that is not stored has no places. */
 export type ChosenPatterns = Readonly<Record<ChoiceVerb | 'except' | 'enforce', readonly StatedPattern[]>> & {
@@ -97,7 +96,7 @@ export function choosePatterns(
 }
 
 function isPatternText(verb: ChoiceVerb, word: string): boolean {
-  return looksLikePattern(word) && podsOfWord(verb, word) === undefined && fileOfWord(word) === undefined
+  return looksLikePattern(word) && podsOfWord(verb, word) === undefined
 }
 
 function resolveException(assessment: Judging, guarantee: Pattern, pattern: Pattern): StatedPattern {

@@ -4,13 +4,11 @@ import { badRequest, refuseWithAdvice } from '#diagnosis/context/query-error'
 import type { AccessEnd } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
 import { accessSides, groupsOfLine } from '#policies/access/access-line'
-import { containsEnd, within } from '#policies/access/beyond'
+import { containsEnd } from '#policies/access/beyond'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { idOfMemberRule, judgeNextMember } from '#policies/assessment/group-rules'
-import type { Assessed } from '#policies/assessment/namespace-view'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { targetOfView } from '#policies/assessment/target-of-view'
-import { accessOfOwnPolicies, isStatedEnd } from '#policies/assessment/written-rules'
+import { isStatedEnd } from '#policies/assessment/written-rules'
 import { wasRemoved } from '#policies/decisions/decided-needs'
 import {
   allNeedsOfGroup,
@@ -23,7 +21,6 @@ import {
 import type { ListedItem } from '#policies/items/item'
 import { statedGroupsOf } from '#policies/needs/group-calls'
 import { isPrediction, type Need, needTitle } from '#policies/needs/need'
-import { compileFiles } from '#policies/reconcile/compile-files'
 import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisionFiles, editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -37,7 +34,6 @@ import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { Permit } from '#policies/store/permits'
 import { keyOfPermit, namespaceOfPermit } from '#policies/store/permits'
 import type { Workspace } from '#policies/store/workspace'
-import { isConverted } from '#policies/store/workspace'
 import { allowPermits, changeLines, heldNamespacesOf } from './change-lines'
 import type { ChosenGroups } from './choose-groups'
 import type { Choices } from './choose-items'
@@ -109,7 +105,7 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
     )
   const isOfOtherGroup = (facts: LineFacts): boolean =>
     facts.scope === undefined && groupsOfLine(facts).length > 0 && !namesChosen(facts)
-  return changeLines(assessment, heldNamespacesOf(assessment), (view, lines) => {
+  return changeLines(assessment, heldNamespacesOf(assessment), (_, lines) => {
     const permits = rescope(lines.permits).flatMap((permit, at) => {
       // A call that the new group does not get stays that of the group which it replaces, or of the one at its other end.
       const stored = lines.permits[at] ?? permit
@@ -124,18 +120,8 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
     const isSame = <Value>(next: readonly Value[], old: readonly Value[]): boolean =>
       next.length === old.length && next.every((value, at) => value === old[at])
     if (isSame(permits, lines.permits) && isSame(notes, lines.notes)) return undefined
-    const widened = permits.filter((permit) => !lines.permits.includes(permit) && namesGroupOf(stated)(permit.facts))
-    return { lines: { permits, notes }, allowed: withNarrowerRules(view, widened) }
+    return { lines: { permits, notes } }
   })
-}
-
-/** Returns the permits whose rules have only a part of them, as after a deleted denial. Their group gets all that the line says. */
-function withNarrowerRules(view: Assessed, permits: readonly Permit[]): readonly Permit[] {
-  const { workspace, namespace } = view
-  if (permits.length === 0 || !isConverted(workspace, namespace)) return []
-  const { dormant } = compileFiles(targetOfView(view), storedLinesOf(view))
-  const own = accessOfOwnPolicies(workspace, namespace)
-  return permits.filter((permit) => dormant.has(keyOfPermit(permit)) && within(own, [permit]).length > 0)
 }
 
 /** The removal of the group at one end must not widen a line to the group at its other end. */

@@ -10,7 +10,7 @@ import type { Workspace } from '#policies/store/workspace'
 import { checkRules, rejectAdmittedDenials, rejectLostPermits } from './check-edit'
 import { storeAccess } from './store-access'
 
-/** Returns the files to write. It throws unless their rules have the access of the lines, apart from hand edits. */
+/** Returns the files to write. It throws unless their rules have the access of the lines. */
 export function finishWrite(given: ClusterAssessment, after: ClusterAssessment, workspace: Workspace): Edited {
   const edited = editedSince(given.workspace, workspace)
   const decided = [...workspace].flatMap(([name, { staged }]) => (staged || edited.paths.has(name) ? name : []))
@@ -26,6 +26,7 @@ export function finishWrite(given: ClusterAssessment, after: ClusterAssessment, 
   for (const view of views) {
     const before = viewOf(given, view.namespace)
     if (view.input.staged === undefined) continue
+    if (view.input.staged.refusal !== undefined) throw view.input.staged.refusal
     const [unchosen] = checkRules(before, view, view.input.staged.withdrawn)
     if (unchosen !== undefined) throw badRequest(`no file was changed, because the edit would ${unchosen.effect}`)
     rejectLostPermits(before, view)

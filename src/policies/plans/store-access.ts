@@ -16,33 +16,34 @@ import type { StoredNamespace, StoreSetting } from '#policies/reconcile/store-li
 import { storeLines } from '#policies/reconcile/store-lines'
 import type { StoredFile } from '#policies/store/decision-store'
 import { homeFileOf, parseAccessOf, parseTextOf } from '#policies/store/decision-store'
+import type { Permit } from '#policies/store/permits'
+import { keyOfPermit } from '#policies/store/permits'
 import type { Workspace } from '#policies/store/workspace'
 import { accessFileOf, rememberedDirections, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { platformLineOf, workloadFinderOf } from './describe-cluster'
-import { answeredLinesOf } from './stored-lines'
-import { adoptEdits } from './upgrade/adopt-edits'
+import { answeredLinesOf, storedLinesOf } from './stored-lines'
 import { withWaits } from './wait-lines'
 
-/** A conversion stores a namespace that has no line too. The policies with the names `compiled` are about to follow the lines. */
-type Conversion = { readonly compiled: ReadonlySet<string> }
-
-/** `views` are those of the namespaces that the command has decided something for. `given` has the files before it. */
+/**
+ * `views` are those of the namespaces that the command has decided something for. `given` has the files before it.
+ * A conversion stores a namespace that has no line too.
+ */
 export function storeAccess(
   given: Workspace,
   assessment: ClusterAssessment,
   views: readonly Assessed[],
   workspace: Workspace,
-  conversion?: Conversion,
+  { isConversion = false }: { readonly isConversion?: boolean } = {},
 ): Workspace {
   const homes = groupBy(views, (view) => (accessFileOf(workspace, view.namespace) ?? homeFileOf(view.input)).path)
   const setting = storeSettingOf(assessment)
   const files: StoredFile[] = []
   for (const [path, { file, isOwn }] of storeOf(workspace)) {
     const sharing = homes.get(path) ?? []
-    const namespaces = sharing.map((view) => storedNamespaceOf(view, conversion))
+    const namespaces = sharing.map(storedNamespaceOf)
     const isEdited = isOwn === true && file.text !== storeOf(given).get(path)?.file.text
     if (
-      (conversion === undefined || sharing.length === 0) &&
+      (!isConversion || sharing.length === 0) &&
       namespaces.every(isEmpty) &&
       !(isEdited && hasStatements(file)) &&
       (sharing.length === 0 || file.access === undefined)
@@ -65,7 +66,7 @@ function hasStatements(file: StoredFile): boolean {
   return groups.length > 0 || patterns.some(({ verb }) => verb === 'allow')
 }
 
-function storedNamespaceOf(view: Assessed, conversion: Conversion | undefined): StoredNamespace {
+function storedNamespaceOf(view: Assessed): StoredNamespace {
   const { namespace, workspace, input } = view
   const target = targetOfView(view)
   const stored = parseAccessOf(accessFileOf(workspace, namespace) ?? homeFileOf(input)).context.namespaces.get(
@@ -73,7 +74,13 @@ function storedNamespaceOf(view: Assessed, conversion: Conversion | undefined): 
   )
   const line = namespaceLineOf(target, stored, rememberedDirections(namespace, input))
   const lines = withWaits(view, answeredLinesOf(view))
-  return { target, line, ...(stored === undefined ? adoptEdits(view, lines, conversion?.compiled) : { lines }) }
+  const decided = new Set([
+    ...lines.permits.map((permit) => keyOfPermit(permit)),
+    ...lines.notes.map(({ verb, id }) => `${verb} ${id}`),
+  ])
+  const isUndecided = (permit: Permit): boolean =>
+    !decided.has(keyOfPermit(permit)) && !decided.has(`deny ${permit.facts.id}`)
+  return { target, line, lines, disabled: storedLinesOf(view).disabled?.filter(isUndecided) ?? [] }
 }
 
 function storeSettingOf(assessment: ClusterAssessment): Omit<StoreSetting, 'platform'> {

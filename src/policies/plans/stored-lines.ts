@@ -4,9 +4,14 @@ import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
+import type { Compilation } from '#policies/compile/compile'
+import { compile } from '#policies/compile/compile'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import type { ParsedFiles } from '#policies/files/policy-files'
+import { adoptEdits } from '#policies/plans/upgrade/adopt-edits'
+import { adoptRules } from '#policies/plans/upgrade/adopt-rules'
 import { followDecisionsFile } from '#policies/plans/upgrade/follow-decisions'
 import { withEvidence } from '#policies/reconcile/rule-evidence'
 import { answering, meetsDenial } from '#policies/store/answers'
@@ -15,23 +20,24 @@ import { homeFileOf, parseAccessOf } from '#policies/store/decision-store'
 import type { NamespaceLines } from '#policies/store/permits'
 import { joinLines, linesInNamespace, withFacts } from '#policies/store/permits'
 import { hasExactLines } from '#policies/store/upgrade/lines-of-comments'
+import type { AdoptedLines } from '#policies/store/workspace'
 import { accessFileOf } from '#policies/store/workspace'
-import { adoptRules } from './upgrade/adopt-rules'
 
 /** Returns the lines from which the policies were last compiled. Files of an earlier release get theirs from their rules. */
-export function storedLinesOf(view: Assessed): NamespaceLines {
+export function storedLinesOf(view: Assessed): AdoptedLines {
   const { input, namespace, workspace, parsed } = view
   if (input.staged !== undefined) return input.staged
   const file = accessFileOf(workspace, namespace) ?? homeFileOf(input)
   return getOrAdd(known(parsed)(file), namespace, () => {
     const stored = parseAccessOf(file)
-    return hasExactLines(stored, namespace)
+    const lines = hasExactLines(stored, namespace)
       ? withEvidence(view, linesInNamespace(stored.lines, namespace))
       : adoptRules(view, stored.namespaces.includes(namespace) ? stored.lines : undefined)
+    return stored.context.namespaces.has(namespace) ? lines : adoptEdits(view, lines)
   })
 }
 
-const known = memoize((_parsed: ParsedFiles) => memoize((_file: StoredFile) => new Map<string, NamespaceLines>()))
+const known = memoize((_parsed: ParsedFiles) => memoize((_file: StoredFile) => new Map<string, AdoptedLines>()))
 
 /** Returns the stored lines with the answers that other files have for them. A write starts from these. */
 export const answeredLinesOf = memoize((view: Assessed): NamespaceLines => {
@@ -50,7 +56,7 @@ export const answeredLinesOf = memoize((view: Assessed): NamespaceLines => {
 
 /**
  * Returns the lines without the waits that a denial has ended. An answer with `--owner` leaves them at the server's end.
- * They are the source of their rules, so only a step that reconciles the policies may drop them.
+ * They are the source of their rules, so only a step that prints the policies may drop them.
  */
 export function withoutDeniedWaits(view: Assessed, lines: NamespaceLines): NamespaceLines {
   const denied = new Set(unlistedWaitsOf(view, lines).flatMap((line) => (isDenied(view, line) ? line.id : [])))
@@ -73,3 +79,8 @@ function isDenied({ decisions }: Assessed, line: AccessLine): boolean {
   if (linesWithId(decisions, id).some(({ verb, direction }) => verb !== 'deny' && direction !== 'ingress')) return false
   return meetsDenial(line, decisions.access.lines)
 }
+
+/** Returns the rules of the stored lines. */
+export const storedRulesOf = memoize(
+  (view: Assessed): Compilation => compile(storedLinesOf(view), targetOfView(view).platform),
+)

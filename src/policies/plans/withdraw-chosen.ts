@@ -12,7 +12,6 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { selectsPod } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isHeld, viewOf, viewOfPolicy } from '#policies/assessment/namespace-view'
-import { targetOfView } from '#policies/assessment/target-of-view'
 import { keyOfPlaced } from '#policies/compile/compiled-rule'
 import { setOfLine, setOfNeed } from '#policies/decisions/denied-sets'
 import { idOfInternetOffer, idOfNeed, idsOfAccess, idsOfNeed, idsOfRange } from '#policies/decisions/ids'
@@ -28,7 +27,6 @@ import { connectionsOutside, setsOfItem } from '#policies/items/sets-of-item'
 import { isGone } from '#policies/needs/lifetime'
 import type { Need } from '#policies/needs/need'
 import { namespacesOf, ownersOf } from '#policies/needs/need'
-import { compileFiles } from '#policies/reconcile/compile-files'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import type { DecidedConnection, Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
@@ -40,7 +38,7 @@ import { changeLines } from './change-lines'
 import type { Chosen, ChosenItem } from './choose-items'
 import { linesOfDeniedNeed, linesOfDeniedSet, lineWithDenial } from './denial-lines'
 import { needOfId } from './find-item'
-import { storedLinesOf } from './stored-lines'
+import { storedRulesOf } from './stored-lines'
 import type { Withdrawn } from './withdraw-rules'
 import { applyWithdrawals, isOfOneConnection, splitByOrigin, withdrawParts } from './withdraw-rules'
 import { nameOfWorkload } from './workload-ends'
@@ -117,7 +115,7 @@ function changesOf(view: Assessed, lines: NamespaceLines, withdrawal: Withdrawal
 
 /** The compiler takes a stored denial out of the rules of other lines, such as those of a group. These lines stay. */
 function withoutCutLines(view: Assessed, withdrawn: Withdrawn, denied: readonly Need[]): Withdrawn {
-  const cut = compileFiles(targetOfView(view), storedLinesOf(view)).denied
+  const cut = storedRulesOf(view).denied
   const ids = new Set(denied.flatMap((need) => idsOfNeed(need)))
   const rules = (withdrawn.rules ?? []).map(({ rule, except }) => {
     const isCut = cut.has(keyOfPlaced(rule))

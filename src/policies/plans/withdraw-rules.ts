@@ -4,24 +4,23 @@ import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Prefix } from '#base/prefix'
 import type { Access } from '#policies/access/access'
-import { allPorts, peerSideOf } from '#policies/access/access'
+import { accessIn, allPorts, peerSideOf } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import type { RuleAccess } from '#policies/access/access-of'
 import { printAccess } from '#policies/access/access-text'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { targetOfView } from '#policies/assessment/target-of-view'
 import { withoutDeletedGroups } from '#policies/assessment/written-rules'
 import type { Compilation } from '#policies/compile/compile'
+import { compiledRuleOf } from '#policies/compile/compile'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
 import type { ClosedPart } from '#policies/items/item'
 import { accessOfParts } from '#policies/items/part-access'
-import { compiledRuleOf, compileFiles } from '#policies/reconcile/compile-files'
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { excepting } from '#policies/rules/fit-ranges'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { keyOfPermit } from '#policies/store/permits'
 import type { NamespaceChange } from './change-lines'
-import { storedLinesOf } from './stored-lines'
+import { storedRulesOf } from './stored-lines'
 
 /** What one choice takes from the lines and the files of one namespace. */
 export type Withdrawn = {
@@ -58,7 +57,7 @@ export function splitByOrigin(
   view: Assessed,
   access: readonly RuleAccess[],
 ): { readonly rules: readonly CompiledRule[]; readonly others: readonly RuleAccess[] } {
-  const compiled = compileFiles(targetOfView(view), storedLinesOf(view))
+  const compiled = storedRulesOf(view)
   const found = access.map((source) => {
     const rules = (writtenBySource(view).get(source) ?? []).flatMap(
       (written) => compiledRuleOf(compiled, written) ?? [],
@@ -106,6 +105,10 @@ export function applyWithdrawals(view: Assessed, lines: NamespaceLines, all: rea
       ],
       notes: [...lines.notes.filter((note) => !isWithdrawn(note)), ...denials],
     },
+    withdrawn: [
+      ...denials.flatMap(accessIn),
+      ...all.flatMap(({ rules = [], permits = [] }) => [...rules.map(({ rule }) => rule), ...permits]),
+    ],
     parts: all.flatMap(({ parts = [] }) => parts),
   }
 }
@@ -120,9 +123,9 @@ function remainsOf(view: Assessed, permit: Permit, withdrawn: readonly Withdrawn
     printAccess({ ...permit, ports: rule.ports, ...(rule[side].kind !== 'pods' && { [side]: rule[side] }) })
   const byKey = groupBy(withdrawn, ({ rule }) => keyOf(rule))
   const first = withdrawn[0]?.rule
-  const siblings = (
-    rulesByPermit(compileFiles(targetOfView(view), storedLinesOf(view))).get(keyOfPermit(permit)) ?? []
-  ).filter((rule) => rule.home.kind === first?.home.kind)
+  const siblings = (rulesByPermit(storedRulesOf(view)).get(keyOfPermit(permit)) ?? []).filter(
+    (rule) => rule.home.kind === first?.home.kind,
+  )
   return [...new Map(siblings.map((rule) => [keyOf(rule), rule]))].flatMap(([key, rule]) => {
     const [port = allPorts] = rule.ports
     const peer = rule[side].kind === 'pods' ? permit[side] : rule[side]

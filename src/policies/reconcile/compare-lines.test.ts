@@ -20,7 +20,7 @@ const dnsOf = (client: string) =>
 const withRuleOfDb = (rule: string) => (files: Files) =>
   withEdit(files, fileOf('db'), '  ingress:\n', `$&    - ${rule}\n`)
 const withoutComments = (files: Files): Files =>
-  new Map([...files].map(([path, text]) => [path, text.replaceAll(/^ *#.*\n/gm, '')]))
+  new Map([...files].map(([path, text]) => [path, text.replaceAll(/^ *#.*\n| # rule .*/gm, '')]))
 
 function compare(rows: readonly string[], files: Files) {
   const { target, line, lines } = shopOf(rows, files)
@@ -86,6 +86,25 @@ test.each([
       return withEdit(files, fileOf('db'), rule, rule + rule.replace('port: 5432', 'port: 22'))
     },
     unlisted: ['ingress api -> db on 22'],
+  },
+  {
+    name: 'a rule that was copied to another workload, with its digest, is unlisted',
+    edit: (files: Files) => {
+      const [rule] = /^ {4}# .*\[review .*/ms.exec(files.get(fileOf('db')))
+      return withEdit(files, fileOf('api'), '  ingress:\n', `$&${rule}`)
+    },
+    unlisted: ['ingress api -> api on 5432'],
+  },
+  {
+    name: 'a widened rule is unlisted',
+    edit: (files: Files) => withEdit(files, fileOf('db'), '{matchLabels: {app: api}}', '{}'),
+    unlisted: ['ingress shop/* -> db on 5432'],
+  },
+  {
+    name: 'a narrowed rule is unlisted, and that of its line is missing',
+    edit: (files: Files) => withEdit(files, fileOf('db'), '{app: api}', '{app: api, track: stable}'),
+    missing: ['ingress api -> db on 5432'],
+    unlisted: ['ingress api,track=stable -> db on 5432'],
   },
   {
     name: 'an added rule inside a line is no difference',

@@ -1,10 +1,13 @@
 /** Keeps the kustomization of a directory in step with the policy files that a plan adds or deletes. */
 
 import { isScalar, isSeq } from 'yaml'
+import type { ObjectRef } from '#base/finding'
+import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
 import { appendItems, findNode, parseNode, removeItem } from '#policies/files/edit-yaml'
 import { directoryOf } from '#policies/files/plain-home'
+import { findPolicyPlace } from '#policies/files/policy-files'
 import { deletedFile, isKustomization } from '#policies/files/policy-manifest'
 import type { Home } from '#policies/files/rendering'
 import type { Edits } from './edit-policy'
@@ -49,4 +52,21 @@ export function unlist({ files, parsed }: Pick<PolicyFolder, 'files' | 'parsed'>
   if (unlisted.size === 0 && parsed.homes.workloads.kustomization !== undefined) return false
   for (const [path, text] of unlisted) edits.set(path, [text])
   return true
+}
+
+/** Deletes a policy of a kind that the API server rejects without a rule. */
+export function deleteEmptiedPolicy(
+  view: Pick<PolicyFolder, 'files' | 'parsed'>,
+  policy: ObjectRef,
+  edits: Edits,
+): void {
+  const place = findPolicyPlace(view.files, view.parsed, policy)
+  const rest = (place && edits.get(place.file)?.with(place.document, '')) ?? []
+  if (
+    place === undefined ||
+    place.root.length > 0 ||
+    (rest.join('') === deletedFile && !unlist(view, place.file, edits))
+  )
+    throw badRequest(`${printRef(policy)} would have no rule, which the API server rejects; delete that policy by hand`)
+  edits.set(place.file, rest)
 }

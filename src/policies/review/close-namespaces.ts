@@ -176,7 +176,9 @@ function withoutBaselines({ given, setting }: WriteStage, judged: ReadonlySet<st
 function listUndecided(given: ClusterAssessment, judged: ReadonlySet<string>, setting: ClosingSetting): Undecided {
   const { assess, direction } = setting
   const denying = assumeDefaultDeny(given, [...judged], direction)
-  const closed = [...denying.assumed.keys()]
+  const closed = [...denying.assumed.keys()].filter(
+    (name) => denying.workspace.get(name)?.staged?.refusal === undefined,
+  )
   const offered = withOffers(denying, { offers: takenBaselines(given), namespaces: closed }, judged, setting)
   const closing =
     given.decisions.patterns.length === 0

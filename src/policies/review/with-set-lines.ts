@@ -24,7 +24,7 @@ export function withSetLines(
 }
 
 /** A review has read the objects already. */
-export function linesSettingOf(assessment: ClusterAssessment, assess: Assessor): LinesSetting {
+function linesSettingOf(assessment: ClusterAssessment, assess: Assessor): LinesSetting {
   return {
     today: printDay(presentTimeOf(assessment)),
     objects: { assess },

@@ -6,45 +6,32 @@ import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
 import { directions } from '#policies/access/access'
 import type { ComparedNamespace } from '#policies/check/compare-source'
-import {
-  compareNamespace,
-  compareSource,
-  describeDifferences,
-  isOfPattern,
-  lineOfRule,
-} from '#policies/check/compare-source'
+import { compareNamespace, compareSource, describeDifferences } from '#policies/check/compare-source'
 import { placeOfRule } from '#policies/check/find-leaks'
 import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
 import type { Pattern } from '#policies/patterns/pattern'
+import { firstWave, replaceWave, waveOf } from '#policies/print/sync-wave'
 import type { LineComparison } from '#policies/reconcile/compare-lines'
 import { hasRuleDifferences } from '#policies/reconcile/compare-lines'
-import { compiledRuleOf } from '#policies/reconcile/compile-files'
 import type { Edits } from '#policies/reconcile/edit-policy'
 import { editDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
-import { canBePrintedAnew } from '#policies/reconcile/find-edits'
 import { hasOwnDefaultDeny } from '#policies/reconcile/namespace-state'
-import type { WrittenRule } from '#policies/reconcile/own-policies'
-import { rulesOfPolicy } from '#policies/reconcile/own-policies'
-import { placeRules } from '#policies/reconcile/place-rules'
-import { applyDifference } from '#policies/reconcile/reconcile'
-import { isCompiledComment } from '#policies/reconcile/rule-comments'
 import { isPatternStated, knownDecisions } from '#policies/reconcile/settle-lines'
-import { firstWave, replaceWave, waveOf } from '#policies/reconcile/sync-wave'
 import type { ReconcileTarget } from '#policies/reconcile/target'
-import { policiesOfFolder } from '#policies/reconcile/target'
 import { accessPathOf } from '#policies/store/decisions'
 import { printRemoval } from '#policies/store/decisions-text'
 import { namespaceOfPermit, withFacts, withFurtherPermits } from '#policies/store/permits'
-import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import { connectionsOfTitle } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { storeOf } from '#policies/store/workspace'
+import { withAcceptedRules } from '#policies/write/accepted-rules'
+import { refusalOfOverwrite } from '#policies/write/refuse-edits'
+import { rewriteNamespace } from '#policies/write/rewrite-namespace'
 import { conflictsOfGuarantees, furtherPermitsOf, rejectContradictions, rejectOpenedDenials } from './check-new-lines'
-import { conversionWarnings, convertNamespaces, olderNamespacesAmong, rejectEarlierEdits } from './convert-files'
+import { convertNamespaces, olderNamespacesAmong, rejectEarlierEdits } from './convert-files'
 import { defineWords, warningsOfWorkloads } from './define-words'
 import type { LinesOutcome, LineWarning } from './lines-report'
-import { emptyReport, reportOf } from './lines-report'
+import { emptyReport, reportOf, warningsOfWrite } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { verdictOf } from './lines-setting'
 import type { NamespaceWrite } from './write-lines'
@@ -58,10 +45,10 @@ export function compileSource(given: Workspace, setting: LinesSetting): LinesOut
   const defined = defineWords(convertNamespaces(given, older, setting), ({ place }) => place, setting)
   const { compared, patterns } = withPlatformRules(defined, compareSource(defined, setting.today), setting)
   for (const one of compared) rejectReopened(one)
-  rejectUnlisted(defined, compared, setting)
+  rejectHandEdits(defined, compared)
   for (const { lines, comparison } of compared) rejectContradictions(lines, comparison.missing)
 
-  const changed = compared.filter((one) => hasRuleDifferences(one.comparison) || hasOtherLines(one))
+  const changed = compared.filter(isChanged)
   const written = writeLines(defined, changed.map(writeOf), ({ id }) => isPatternStated(defined, id))
   const names = compared.map(({ line }) => line.name)
   const workspace = withCurrentCopies(withRemovals(written, compared, setting.today), names)
@@ -75,7 +62,7 @@ export function compileSource(given: Workspace, setting: LinesSetting): LinesOut
   const warnings = [
     ...warningsOfWorkloads(workspace, setting),
     ...inexpressibleWarnings(defined, compared),
-    ...conversionWarnings(given, workspace),
+    ...warningsOfWrite(given, workspace),
   ]
   const report = { ...reportOf(verdict, warnings), ...describeDifferences(defined, compared) }
   return { report, edited: editedSince(given, workspace) }
@@ -127,31 +114,15 @@ function rejectReopened({ line, target, file }: ComparedNamespace): void {
     )
 }
 
-function rejectUnlisted(
-  workspace: Workspace,
-  compared: readonly ComparedNamespace[],
-  { commandOf }: LinesSetting,
-): void {
-  const table = workloadsOfStore(storeOf(workspace))
-  const rules = compared.flatMap(({ comparison, file }) =>
-    comparison.unlisted.map((rule) => ({ rule, file, connection: wordsOfAccess(table, rule) })),
-  )
-  const problems = [...groupBy(rules, ({ file, connection }) => `${file.path} ${connection}`).values()].map(
-    ([{ rule, file, connection }]) => {
-      const text = connection.join(' -> ')
-      const isPattern = isOfPattern(table, rule)
-      return [
-        `${placeOfRule(workspace, rule.source)}: no line has the ${rule.direction} rule for ${text}`,
-        `  To keep it, add this line to ${accessPathOf(file.path)}:`,
-        `    ${lineOfRule(table, rule)}`,
-        ...(isPattern
-          ? ['  To delete it, run:', `    ${commandOf('block', connection)}`]
-          : ['  To end it, delete the rule.']),
-      ].join('\n')
-    },
-  )
-  if (problems.length > 0)
-    throw badRequest(['no file was changed, because a person may have added these rules:', ...problems].join('\n'))
+function rejectHandEdits(workspace: Workspace, compared: readonly ComparedNamespace[]): void {
+  for (const one of compared.filter((one) => isChanged(one) || one.comparison.unlisted.length > 0)) {
+    const refusal = refusalOfOverwrite(workspace, one.target, one.comparison.unlisted)
+    if (refusal !== undefined) throw refusal
+  }
+}
+
+function isChanged(compared: ComparedNamespace): boolean {
+  return hasRuleDifferences(compared.comparison) || hasOtherLines(compared)
 }
 
 /** True if an answer, a date or a group has changed a line, also if its rules stay. */
@@ -161,26 +132,18 @@ function hasOtherLines({ lines, storedLines: stored }: ComparedNamespace): boole
   return !isSame(stored.permits, lines.permits) || !isSame(stored.notes, lines.notes)
 }
 
-export function writeOf({ line, lines, comparison }: ComparedNamespace): NamespaceWrite {
-  const { compiled, missing, unclosed } = comparison
-  const stale = new Set(comparison.stale.map(({ rule }) => rule))
-  const edit = (target: ReconcileTarget, edits: Edits): void => {
-    const { byPolicy } = placeRules(target, missing, unclosed)
-    const isCompiled = (rule: WrittenRule): boolean => stale.has(rule) || compiledRuleOf(compiled, rule) !== undefined
-    const reprinted = policiesOfFolder(target).filter(
-      (policy) =>
-        (byPolicy.has(policy) || rulesOfPolicy(policy).some((rule) => stale.has(rule))) &&
-        rulesOfPolicy(policy).every(isCompiled) &&
-        canBePrintedAnew(target, policy, isCompiledComment),
-    )
-    applyDifference(
-      target,
-      { before: compiled, after: compiled, stale, added: missing, reprinted, closes: unclosed, parts: [] },
+function writeOf({ target, line, lines: typed, storedLines, comparison }: ComparedNamespace): NamespaceWrite {
+  const stale = comparison.stale.map(({ rule }) => rule)
+  const lines = withAcceptedRules(target, typed)
+  const edit = (current: ReconcileTarget, edits: Edits): void => {
+    rewriteNamespace(
+      current,
+      { before: storedLines, after: lines, closes: comparison.unclosed, parts: [], stale },
       edits,
     )
-    replaceWave(target, { from: formerWaveOf(comparison), to: waveOf(compiled) }, edits)
+    replaceWave(current, { from: formerWaveOf(comparison), to: waveOf(comparison.compiled) }, edits)
   }
-  return { namespace: line.name, lines, edit, withdrawn: [...stale] }
+  return { namespace: line.name, lines, edit, withdrawn: stale }
 }
 
 /** Returns the sync wave that fits the rules as the files have them. */

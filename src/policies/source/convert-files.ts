@@ -5,8 +5,7 @@ import { refOf } from '#objects/model/meta'
 import { isOfPortolan } from '#policies/access/access-of'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { storeAccess } from '#policies/plans/store-access'
-import { answeredLinesOf } from '#policies/plans/stored-lines'
-import { adoptEdits } from '#policies/plans/upgrade/adopt-edits'
+import { storedLinesOf } from '#policies/plans/stored-lines'
 import { isUnlocked } from '#policies/reconcile/own-policies'
 import { folderOf, policiesOfFolder } from '#policies/reconcile/target'
 import { accessFormat } from '#policies/store/access-file'
@@ -16,8 +15,7 @@ import { accessPathOf } from '#policies/store/decisions'
 import type { Permit } from '#policies/store/permits'
 import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { accessFileOf, convertedPathsOf, isConverted, storeOf } from '#policies/store/workspace'
-import type { LineWarning } from './lines-report'
+import { accessFileOf, isConverted, storeOf } from '#policies/store/workspace'
 import type { LinesSetting } from './lines-setting'
 import { assessmentOf } from './lines-setting'
 
@@ -45,17 +43,16 @@ function rejectLostFile(file: StoredFile, namespace: string): void {
   )
 }
 
-/** In the policies with the names `compiled`, the lines win over the rules. Any other difference is kept as a hand edit. */
+/** A difference between the lines and the rules is kept as a hand edit. */
 export function convertNamespaces(
   workspace: Workspace,
   namespaces: readonly string[],
   setting: LinesSetting,
-  compiled: ReadonlySet<string> = new Set(),
 ): Workspace {
   if (namespaces.length === 0) return workspace
   const assessment = assessmentOf(setting, workspace)
   const views = namespaces.map((namespace) => viewOf(assessment, namespace))
-  return storeAccess(workspace, assessment, views, workspace, { compiled })
+  return storeAccess(workspace, assessment, views, workspace, { isConversion: true })
 }
 
 /** Throws unless the lines and the rules of these namespaces agree, because no earlier format says which of them a person has edited. */
@@ -65,7 +62,7 @@ export function rejectEarlierEdits(workspace: Workspace, namespaces: readonly st
   const table = workloadsOfStore(storeOf(convertNamespaces(workspace, namespaces, setting)))
   const differences = namespaces.flatMap((namespace) => {
     const view = viewOf(assessment, namespace)
-    const { lines, disabled = [] } = adoptEdits(view, answeredLinesOf(view))
+    const { permits, disabled = [] } = storedLinesOf(view)
     const describe =
       (problem: string) =>
       (permit: Permit): string => {
@@ -76,7 +73,7 @@ export function rejectEarlierEdits(workspace: Workspace, namespaces: readonly st
     const isCall = ({ facts }: Permit): boolean => facts.lookups === undefined
     return [
       ...disabled.filter(isCall).map(describe('has a line, and lacks a rule')),
-      ...lines.permits
+      ...permits
         .filter((permit) => permit.facts.isUnaccepted && isCall(permit))
         .map(describe('has a rule, and no line')),
     ]
@@ -88,10 +85,4 @@ export function rejectEarlierEdits(workspace: Workspace, namespaces: readonly st
         ...new Set(differences),
       ].join('\n'),
     )
-}
-
-/** Returns a warning with the access files that had an earlier format before a write. */
-export function conversionWarnings(given: Workspace, workspace: Workspace): readonly LineWarning[] {
-  const paths = convertedPathsOf(given, workspace)
-  return paths.length === 0 ? [] : [{ kind: 'converted', paths }]
 }

@@ -1,7 +1,11 @@
 /** The result of `policy compile`, `policy allow` and `policy block`, as one serializable value. */
 
 import type { FilesVerdict, LabelsDiffer, LineDoubt, LineNote, RuleChanges } from '#policies/check/verdict'
+import { filesWithLostComments } from '#policies/print/own-notes'
 import type { Edited } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
+import type { Workspace } from '#policies/store/workspace'
+import { convertedPathsOf } from '#policies/store/workspace'
 
 /** With `--check`, nothing is written. */
 export type LinesReport = RuleChanges &
@@ -20,6 +24,8 @@ export type LineWarning =
   | { readonly kind: 'inexpressible'; readonly policy: string; readonly place: string }
   /** An allowed connection lies inside a wider denial, which stays. */
   | { readonly kind: 'inside-denial'; readonly denial: string }
+  /** The write has printed these policies without the comments that a person had put in their `spec`. */
+  | { readonly kind: 'comments-dropped'; readonly paths: readonly string[] }
   /** The write has converted these files to the present format. */
   | { readonly kind: 'converted'; readonly paths: readonly string[] }
 
@@ -42,3 +48,12 @@ export const emptyReport: LinesReport = {
 }
 
 export type LinesOutcome = { readonly report: LinesReport; readonly edited: Edited }
+
+/** Returns what a write has changed besides its lines: the format of access files, and the comments in policies. */
+export function warningsOfWrite(given: Workspace, workspace: Workspace): readonly LineWarning[] {
+  const warnings = [
+    { kind: 'converted', paths: convertedPathsOf(given, workspace) },
+    { kind: 'comments-dropped', paths: filesWithLostComments(given, editedSince(given, workspace)) },
+  ] as const
+  return warnings.filter(({ paths }) => paths.length > 0)
+}

@@ -14,10 +14,10 @@ import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { isConverted, policiesInFiles, storeOf } from '#policies/store/workspace'
 import { allowLines } from './allow-lines'
-import { conversionWarnings, convertNamespaces, olderNamespacesAmong } from './convert-files'
+import { convertNamespaces, olderNamespacesAmong } from './convert-files'
 import { warningsOfWorkloads } from './define-words'
 import type { LinesOutcome, LinesReport } from './lines-report'
-import { reportOf } from './lines-report'
+import { reportOf, warningsOfWrite } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { verdictOf } from './lines-setting'
 import type { LinesChoice } from './type-row'
@@ -41,7 +41,7 @@ export function setLines(given: Workspace, choice: LinesChoice, setting: LinesSe
   const warnings = [
     ...change.warnings,
     ...warningsOfWorkloads(workspace, setting),
-    ...conversionWarnings(given, workspace),
+    ...warningsOfWrite(given, workspace),
   ]
   const report = { ...reportOf(verdict, warnings), ...changedLinesOf(converted, workspace) }
   return { report, edited: editedSince(given, workspace) }

@@ -1,18 +1,21 @@
 /** Types a line into access files, as a person would. */
 
+import type { Access } from '#policies/access/access'
 import { allowedBy } from '#policies/access/access-line'
+import type { ClosedPath } from '#policies/handwritten/rule-paths'
+import { accessOfPaths } from '#policies/handwritten/rule-paths'
 import type { Pattern } from '#policies/patterns/pattern'
-import { reconcile } from '#policies/reconcile/reconcile'
-import type { ClosedPath } from '#policies/reconcile/rule-paths'
-import { accessOfPaths } from '#policies/reconcile/rule-paths'
 import type { StoredRow } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
 import type { Row } from '#policies/store/lines/row'
 import { printRow, printRowSet } from '#policies/store/lines/row'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
-import { keyOfPermit, linesOfPermits } from '#policies/store/permits'
+import { linesOfPermits } from '#policies/store/permits'
 import type { Workspace } from '#policies/store/workspace'
 import { withStoredFiles } from '#policies/store/workspace'
+import { withAcceptedRules } from '#policies/write/accepted-rules'
+import { refusalOfWrite } from '#policies/write/refuse-edits'
+import { rewriteNamespace } from '#policies/write/rewrite-namespace'
 import { defineWords } from './define-words'
 import type { LinesReport } from './lines-report'
 import type { LinesSetting } from './lines-setting'
@@ -45,21 +48,32 @@ export function filesOfNamespaces(workspace: Workspace, namespaces: readonly str
   return [...new Map(files.map((file) => [file.path, file])).values()]
 }
 
-/** Returns the write that takes a namespace from its lines in `before` to these. `allowed` get their rules also if a person has deleted those. */
+/** Returns the write that takes a namespace from its lines in `given` to these. It throws if a person has edited either side. */
 export function writeOfChange(
-  before: Workspace,
+  given: Workspace,
   namespace: string,
-  lines: NamespaceLines,
-  change: { readonly allowed: readonly Permit[]; readonly parts: readonly ClosedPath[] },
+  typed: NamespaceLines,
+  {
+    allowed,
+    parts,
+    denied = [],
+  }: {
+    readonly allowed: readonly Permit[]
+    readonly parts: readonly ClosedPath[]
+    readonly denied?: readonly Access[]
+  },
 ): NamespaceWrite {
-  const { lines: stored, target: old } = convertedNamespaceOf(before, namespace)
-  const { parts } = change
-  const allowed = new Set(change.allowed.map((permit) => keyOfPermit(permit)))
+  const { lines: before, target: old } = convertedNamespaceOf(given, namespace)
+  const removed = accessOfPaths(old, parts)
+  const lines = withAcceptedRules(old, typed, removed)
+  const change = { before, after: lines, closes: [], parts }
+  const refusal = refusalOfWrite(given, old, { ...change, allowed, withdrawn: [...removed, ...denied] })
+  if (refusal !== undefined) throw refusal
   return {
     namespace,
     lines,
-    edit: (target, edits) => reconcile(target, { before: stored, after: lines, allowed, closes: [], parts }, edits),
-    withdrawn: [...allowedBy(linesOfPermits(stored.permits)), ...accessOfPaths(old, parts)],
+    edit: (target, edits) => rewriteNamespace(target, change, edits),
+    withdrawn: [...allowedBy(linesOfPermits(before.permits)), ...removed, ...denied],
   }
 }
 

@@ -8,15 +8,14 @@ import { accessIn, allPorts } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
 import { beyond, containsEnd, containsPorts, isSameEnd, within } from '#policies/access/beyond'
 import { sharesPorts } from '#policies/access/overlap'
-import { compile } from '#policies/compile/compile'
+import { compile, compiledRuleOf } from '#policies/compile/compile'
+import { pathsOfAccess } from '#policies/handwritten/rule-paths'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, printPattern, printPorts } from '#policies/patterns/pattern'
 import { portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
 import { problemOfServer } from '#policies/reach/check-names'
-import { compiledRuleOf } from '#policies/reconcile/compile-files'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
-import { pathsOfAccess } from '#policies/reconcile/rule-paths'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { removeStatedLines } from '#policies/store/access-file'
 import { parseAccessOf } from '#policies/store/decision-store'
@@ -90,7 +89,7 @@ export function withdrawLines(
       target,
       beyond(within(unlisted, holes), queries).map(({ source }) => source),
     )
-    return { removed, write: writeOfChange(given, namespace, lines, { allowed: [], parts }) }
+    return { removed, write: writeOfChange(given, namespace, lines, { allowed: [], parts, denied: holes }) }
   })
   const written = writeLines(
     narrowed,

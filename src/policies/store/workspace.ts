@@ -25,7 +25,7 @@ import {
 import { accessPathOf, decisionsFile } from './decisions'
 import { olderDecisionsHeader } from './decisions-text'
 import { statementsOf } from './line-decisions'
-import type { NamespaceLines } from './permits'
+import type { NamespaceLines, Permit } from './permits'
 
 export type NamespaceInput = StoredInput & {
   /** Namespaces in one plain directory share this map. */
@@ -46,9 +46,14 @@ export type NamespaceInput = StoredInput & {
   readonly staged?: StagedLines | undefined
 }
 
-export type StagedLines = NamespaceLines & {
+/** `disabled` are the permits of an earlier format whose rules a person has deleted. */
+export type AdoptedLines = NamespaceLines & { readonly disabled?: readonly Permit[] | undefined }
+
+export type StagedLines = AdoptedLines & {
   /** The access of the rules without a line that the command has been told to remove. */
   readonly withdrawn: readonly Access[]
+  /** Set if a hand edit stops every write. The default deny is then only assumed, and the other policies are untouched. */
+  readonly refusal?: Error | undefined
 }
 
 export type Workspace = ReadonlyMap<string, NamespaceInput>

@@ -119,9 +119,15 @@ function wordWarning(warning: LineWarning, { compileCommand, lacksCodeOwner }: L
       return [`No line can express the rule of ${warning.policy} at ${warning.place}, so it stays.`]
     case 'inside-denial':
       return [`The wider denial of ${warning.denial} stays, and blocks everything else inside it.`]
+    case 'comments-dropped':
+      return [wordLostComments(warning.paths)]
     default:
       return wordConversion(warning.paths, lacksCodeOwner === true)
   }
+}
+
+export function wordLostComments(paths: readonly string[]): string {
+  return `Your comments inside the spec of ${joinWithLimit(paths, 2)} are gone, because Portolan prints that part whole. A comment above the policy stays.`
 }
 
 export function wordConversion(paths: readonly string[], lacksCodeOwner: boolean): readonly string[] {

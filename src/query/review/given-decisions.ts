@@ -8,7 +8,6 @@ import type { AnswerVerb } from '#policies/items/choices'
 import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
 import { podsOfWord } from '#policies/plans/choose-groups'
 import type { Choices } from '#policies/plans/choose-items'
-import { fileOfWord } from '#policies/plans/reprint-word'
 import { patternOfLineWord } from './line-word'
 
 /** `id` is that of an item, `usual`, `all`, a pattern, or the word of a group or of a line. */
@@ -99,7 +98,7 @@ export function printDecisionFlags(decisions: readonly GivenDecision[]): string 
   const flagOf = (decision: GivenDecision): string => {
     const { verb, id, except = [] } = decision
     const exceptions = except.map((one) => shellCommand` --except ${one}`)
-    return ` --${nameOfFlag(decision)} ${shellCommand`${podsOfWord(verb, id) ?? fileOfWord(id) ?? id}`}${exceptions.join('')}`
+    return ` --${nameOfFlag(decision)} ${shellCommand`${podsOfWord(verb, id) ?? id}`}${exceptions.join('')}`
   }
   const reasoned = decisions.flatMap((one) =>
     one.reason === undefined ? [] : flagOf(one) + shellCommand` --reason ${one.reason}`,
@@ -109,7 +108,6 @@ export function printDecisionFlags(decisions: readonly GivenDecision[]): string 
 
 function nameOfFlag({ verb, id, isEnforced }: GivenDecision): string {
   if (isEnforced) return 'enforce'
-  if (fileOfWord(id) !== undefined) return 'reprint'
   if (verb === 'allow' && podsOfWord(verb, id) !== undefined) return 'group'
   return verb === 'deny' && looksLikePattern(id) ? 'never' : verb
 }

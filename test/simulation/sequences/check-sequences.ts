@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Command, commandsOf, itemOfSet, type Start, type State } from './commands'
+import { type Command, commandsOf, compileLines, itemOfSet, type Start, type State } from './commands'
 import { Directory, type Files, isAccessFile, type Run } from './directory'
 import { denialsOf, expectationOf, nothingDecided } from './precedence'
 import type { SmallCluster } from './small-clusters'
@@ -127,6 +127,10 @@ async function takeStep(
   const run = isRefused ? first : await directory.review(first?.files ?? given.files, given.record, args)
   const faultsOf = (found: readonly Finding[]): readonly Fault[] =>
     found.map((one) => ({ ...one, steps, lines: connectionLinesOf(run.files) }))
+  if (run.review === undefined && command !== compileLines && isUncompiled(run, from.state)) {
+    const compiled = await takeStep(directory, from, compileLines)
+    return compiled.faults.length > 0 ? compiled : ((await takeStep(directory, compiled, command)) ?? compiled)
+  }
   if (run.review === undefined) {
     const isRight =
       (run.status === 2 || (isRefused && run.status === 1)) && mayBeRefused && isSame(run.files, given.files)
@@ -134,6 +138,12 @@ async function takeStep(
   }
   const state = { ...given, files: run.files, review: run.review }
   return { state, steps, faults: faultsOf(compare(directory, state, run)) }
+}
+
+/** After an edit of the lines, a write may ask for `policy compile`. The user then runs that, and repeats the command. */
+function isUncompiled({ status, error, files }: Run, given: State): boolean {
+  const isEdited = given.decided.lines.some(({ edit }) => edit !== undefined)
+  return isEdited && status === 2 && error.includes('do not follow its lines') && isSame(files, given.files)
 }
 
 function connectionLinesOf(files: Files): readonly string[] {

@@ -276,3 +276,12 @@ function deleteDenials({ files, decided }: State): Step | undefined {
   const lines = decided.lines.map((line): Line => (line.verb === 'deny' ? { ...line, edit: 'deleted' } : line))
   return { files: Object.fromEntries(edited), decided: { ...decided, lines } }
 }
+
+/** `policy compile` puts each merged denial into effect, and ends each deleted one. */
+export const compileLines: Command = {
+  name: 'compile the lines',
+  stepFrom: ({ decided }) => {
+    const lines = decided.lines.flatMap((line) => (line.edit === 'deleted' ? [] : { ...line, edit: undefined }))
+    return { command: ['compile'], decided: { ...decided, lines } }
+  },
+}

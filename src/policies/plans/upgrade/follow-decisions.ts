@@ -15,7 +15,6 @@ import { needsOfDenial } from '#policies/items/codes/connection-admitted'
 import type { Need } from '#policies/needs/need'
 import { sides } from '#policies/needs/need'
 import { linesOfDeniedNeed, linesOfDeniedSet } from '#policies/plans/denial-lines'
-import { compileFiles } from '#policies/reconcile/compile-files'
 import type { Denial } from '#policies/store/decisions'
 import type { NamespaceLines } from '#policies/store/permits'
 import { withChangedFacts } from '#policies/store/permits'
@@ -43,7 +42,7 @@ export function followDecisionsFile(
 function isEndedDenial(view: Assessed, stored: NamespaceLines, note: AccessLine): boolean {
   // The running command stores a denial after its line.
   if (view.input.staged !== undefined || !isUndoneDenial(view.decisions, note)) return false
-  return !compileFiles(targetOfView(view), stored).effective.has(note)
+  return !compile(stored, targetOfView(view).platform).effective.has(note)
 }
 
 /** In an earlier format, a wait is in the decisions of its client's namespace, and deleting it there allows the connection. */

@@ -6,7 +6,7 @@ import type { NamePolicyKind } from '#objects/model/policy-kinds'
 import type { Access } from '#policies/access/access'
 import { printAccessEnd } from '#policies/access/access-text'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
-import type { TargetSurroundings } from './target'
+import type { TargetSurroundings } from '#policies/reconcile/target'
 
 /** Returns the rules of each policy. Each has at least one. */
 export function packNames(

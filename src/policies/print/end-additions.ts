@@ -4,12 +4,12 @@ import { isMap, isScalar } from 'yaml'
 import { refOf } from '#objects/model/meta'
 import { additionAnnotation } from '#policies/files/deployed-state'
 import { findNode, parseNode } from '#policies/files/edit-yaml'
-import type { Edits } from './edit-policy'
-import { editPolicy } from './edit-policy'
-import type { FileView } from './own-policies'
-import { isUnlocked } from './own-policies'
-import type { PolicyFolder } from './target'
-import { policiesOfFolder } from './target'
+import type { Edits } from '#policies/reconcile/edit-policy'
+import { editPolicy } from '#policies/reconcile/edit-policy'
+import type { FileView } from '#policies/reconcile/own-policies'
+import { isUnlocked } from '#policies/reconcile/own-policies'
+import type { PolicyFolder } from '#policies/reconcile/target'
+import { policiesOfFolder } from '#policies/reconcile/target'
 
 /** Removes the mark, so that the policy is the same whether it was written before or after the default deny. */
 export function endAdditions(view: FileView & Pick<PolicyFolder, 'files'>, edits: Edits): void {

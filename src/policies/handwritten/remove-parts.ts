@@ -1,4 +1,4 @@
-/** Removes rules, peers and ports from the text of policies. */
+/** Removes rules, peers and ports from the text of the policies that Portolan does not print. */
 
 import { isSeq } from 'yaml'
 import type { ObjectRef } from '#base/finding'
@@ -13,16 +13,14 @@ import { peerSideOf } from '#policies/access/access'
 import type { RuleAccess } from '#policies/access/access-of'
 import { accessOf } from '#policies/access/access-of'
 import { appendItems, findNode, parseNode, parseYamlPath, removeItem, type YamlPath } from '#policies/files/edit-yaml'
-import { findPolicyPlace } from '#policies/files/policy-files'
-import { deletedFile } from '#policies/files/policy-manifest'
-import { type Edits, editPolicy } from './edit-policy'
-import { unlist } from './list-in-kustomization'
-import type { FileView } from './own-policies'
-import { isEditablePolicy } from './own-policies'
+import { type Edits, editPolicy } from '#policies/reconcile/edit-policy'
+import { deleteEmptiedPolicy } from '#policies/reconcile/list-in-kustomization'
+import type { FileView } from '#policies/reconcile/own-policies'
+import { isEditablePolicy } from '#policies/reconcile/own-policies'
+import type { ReconcileTarget } from '#policies/reconcile/target'
+import { policiesOfFolder } from '#policies/reconcile/target'
 import type { ClosedPath, RulePath } from './rule-paths'
 import { listItemOf } from './rule-paths'
-import type { PolicyFolder, ReconcileTarget } from './target'
-import { policiesOfFolder } from './target'
 
 /** An empty list of peers or ports allows everything, so the last one takes its rule with it. */
 export function removeParts(view: ReconcileTarget, parts: readonly ClosedPath[], edits: Edits): void {
@@ -68,7 +66,7 @@ export function removeParts(view: ReconcileTarget, parts: readonly ClosedPath[],
   for (const own of groupBy(removed, ({ policy }) => printRef(policy)).values()) {
     const [{ policy }] = own
     const isEmpty = accessOfPolicyAt(view, policy).every(({ rulePath }) => own.some(({ path }) => path === rulePath))
-    if (isEmpty && findNamePolicyKind(policy.kind)?.form === 'matches') deletePolicy(view, policy, edits)
+    if (isEmpty && findNamePolicyKind(policy.kind)?.form === 'matches') deleteEmptiedPolicy(view, policy, edits)
   }
 }
 
@@ -85,19 +83,6 @@ function pathToRemove(view: FileView, { policy, path }: RulePath, all: readonly 
     all.some((part) => printRef(part.policy) === printRef(policy) && entry.startsWith(part.path))
   const isEmptied = (['peerPath', 'portPath'] as const).some((field) => rule.every((one) => isRemoved(one[field])))
   return first !== undefined && isEmptied ? `the whole rule ${first.rulePath}` : path
-}
-
-/** For a kind that the API server rejects without a rule. */
-function deletePolicy(view: Pick<PolicyFolder, 'files' | 'parsed'>, policy: ObjectRef, edits: Edits): void {
-  const place = findPolicyPlace(view.files, view.parsed, policy)
-  const rest = (place && edits.get(place.file)?.with(place.document, '')) ?? []
-  if (
-    place === undefined ||
-    place.root.length > 0 ||
-    (rest.join('') === deletedFile && !unlist(view, place.file, edits))
-  )
-    throw badRequest(`${printRef(policy)} would have no rule, which the API server rejects; delete that policy by hand`)
-  edits.set(place.file, rest)
 }
 
 /** A part that one item removes needs no exception for another. */

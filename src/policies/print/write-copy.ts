@@ -4,9 +4,9 @@ import type { Meta } from '#objects/model/meta'
 import { refOf } from '#objects/model/meta'
 import { decisionsAnnotation } from '#objects/model/policy-kinds'
 import { setAnnotation } from '#policies/files/edit-yaml'
-import type { Edits } from './edit-policy'
-import { editPolicy } from './edit-policy'
-import type { PolicyFolder } from './target'
+import type { Edits } from '#policies/reconcile/edit-policy'
+import { editPolicy } from '#policies/reconcile/edit-policy'
+import type { PolicyFolder } from '#policies/reconcile/target'
 
 /** Returns false if the text of the carrier cannot be edited. An empty copy deletes the annotation. */
 export function writeCopy(

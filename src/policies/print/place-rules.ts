@@ -1,22 +1,20 @@
 /** Finds the policy for each new rule. A policy is never renamed, because `kubectl apply` would leave the old one. */
 
-import { printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { refOf } from '#objects/model/meta'
 import { subjectSideOf } from '#policies/access/access'
 import type { EditablePolicy } from '#policies/access/access-of'
-import { isOfPortolan, subjectOfPolicy } from '#policies/access/access-of'
+import { subjectOfPolicy } from '#policies/access/access-of'
 import { printAccessEnd } from '#policies/access/access-text'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
-import { homeOfPolicy, isDefaultDeny, isUnlocked, rulesOfPolicy } from './own-policies'
+import { generatedPoliciesOf } from '#policies/reconcile/generated-policies'
+import { homeOfPolicy, isDefaultDeny, rulesOfPolicy } from '#policies/reconcile/own-policies'
+import { kindOfRule } from '#policies/reconcile/policy-kinds'
+import type { PrintedKind, ReconcileTarget } from '#policies/reconcile/target'
 import { fitInOnePolicy, namesOfRules } from './pack-names'
-import { kindOfRule } from './policy-kinds'
-import type { PrintedKind, ReconcileTarget } from './target'
-import { policiesOfFolder } from './target'
 
 export type PlacedRules = {
   readonly byPolicy: ReadonlyMap<EditablePolicy, readonly CompiledRule[]>
@@ -80,15 +78,9 @@ function findHost(view: ReconcileTarget, { kind, rules }: RulesOfPolicy): Editab
 
 /** Portolan's policies that can take a rule. The default deny comes first. */
 const hostsBySubject = memoize((view: ReconcileTarget): ReadonlyMap<string | undefined, readonly EditablePolicy[]> => {
-  const { parsed } = view
-  const canTakeRules = ({ meta }: EditablePolicy): boolean =>
-    isOfPortolan(meta) &&
-    parsed.templated.length === 0 &&
-    isUnlocked(view, refOf(meta)) &&
-    !parsed.manifests.get(printRef(refOf(meta)))?.origin.file.endsWith('.json')
-  const policies = policiesOfFolder(view)
-    .filter(canTakeRules)
-    .sort((a, b) => Number(isDefaultDeny(b)) - Number(isDefaultDeny(a)) || compareText(a.meta.name, b.meta.name))
+  const policies = (view.parsed.templated.length === 0 ? generatedPoliciesOf(view) : []).toSorted(
+    (a, b) => Number(isDefaultDeny(b)) - Number(isDefaultDeny(a)) || compareText(a.meta.name, b.meta.name),
+  )
   return groupBy(policies, (policy) => {
     const subject = subjectOfPolicy(policy)
     return subject && `${homeOfPolicy(policy, subject).kind} ${printAccessEnd(subject)}`

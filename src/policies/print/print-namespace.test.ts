@@ -1,10 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { keyOfPermit } from '#policies/store/permits'
 import {
   type Files,
   fileOf,
   policiesFor,
-  reconciled,
+  rewritten,
   rulesIn,
   shopOf,
   withEdit,
@@ -18,13 +17,8 @@ const webToDb = 'allow shop/web -> shop/db:5432 | by=id'
 const bothEnds = (access: string) => [`egress ${access}`, `ingress ${access}`]
 
 /** Returns the files after their lines have changed from `before` to `after`. */
-function changed(
-  files: Files,
-  before: readonly string[],
-  after: readonly string[],
-  allowed = new Set<string>(),
-): Files {
-  return reconciled(files, { before: shopOf(before, files).lines, after: shopOf(after, files).lines, allowed })
+function changed(files: Files, before: readonly string[], after: readonly string[]): Files {
+  return rewritten(files, { before: shopOf(before, files).lines, after: shopOf(after, files).lines })
 }
 
 test('closing a namespace writes both default denies, and a rule for cluster DNS', () => {
@@ -103,44 +97,39 @@ describe('a change of the lines', () => {
   })
 })
 
-describe('hand edits', () => {
-  const lines = [webToApi, apiToDb]
-  const addedRule = '  ingress:\n    - from: [{ipBlock: {cidr: 10.9.0.0/24}}]\n      ports: [{port: 22}]\n'
-  const changes = [
-    { name: 'no line changes', after: lines, rules: ['web -> api on 8080', 'api -> db on 5432'] },
+describe('a policy is printed whole', () => {
+  const [before, after] = [
+    [webToApi, apiToDb],
+    [webToApi, apiToDb, webToDb],
+  ]
+  const editOfDb = (old: string | RegExp, next: string) => (files: Files) => withEdit(files, fileOf('db'), old, next)
+
+  test.each([
+    { name: 'an added rule', edit: editOfDb('  ingress:\n', '$&    - from: [{ipBlock: {cidr: 10.9.0.0/24}}]\n') },
+    { name: 'a deleted rule', edit: editOfDb(/^ {2}ingress:\n.*/ms, '') },
+    { name: 'a changed port', edit: editOfDb('port: 5432', 'port: 22') },
+    { name: 'a comment in its spec', edit: editOfDb(/^spec:\n/m, '$&  # The database team owns this.\n') },
+    { name: 'a deleted file', edit: (files: Files) => withoutFile(files, fileOf('db')) },
+  ])('without a trace of $name', ({ edit }) => {
+    expect(changed(edit(policiesFor(before)), before, after)).toEqual(policiesFor(after))
+  })
+
+  test.each([
+    { name: 'a label', edit: editOfDb('labels: {', '$&team: data, ') },
+    { name: 'an annotation', edit: editOfDb('annotations: {', '$&ticket: OPS-7, ') },
+    { name: 'a comment above it', edit: editOfDb(/^/, '# The database team owns this.\n') },
+    { name: 'a key below its spec', edit: editOfDb(/$/, 'status: {}\n') },
+    { name: 'its line ends', edit: editOfDb(/\n/g, '\r\n') },
     {
-      name: 'its policy gains a rule',
-      after: [...lines, webToDb],
-      rules: ['web -> api on 8080', 'api -> db on 5432', 'web -> db on 5432'],
+      name: 'another document of its file',
+      edit: editOfDb(/^/, 'apiVersion: v1\nkind: Service\nmetadata: {name: db}\nspec:\n  ports: [{port: 5432}]\n---\n'),
     },
-    { name: 'the line of its policy is withdrawn', after: [webToApi], rules: ['web -> api on 8080'] },
-  ].map((change) => ({ ...change, rules: change.rules.flatMap(bothEnds) }))
-
-  test.each(changes)('an added rule stays if $name', ({ after, rules }) => {
-    const files = withEdit(policiesFor(lines), fileOf('db'), '  ingress:\n', addedRule)
-    expect(withoutDns(rulesIn(changed(files, lines, after)))).toEqual(
-      [...rules, 'ingress 10.9.0.0/24 -> db on 22'].sort(),
-    )
+  ])('and keeps $name', ({ edit }) => {
+    expect(changed(edit(policiesFor(before)), before, after)).toEqual(edit(policiesFor(after)))
   })
 
-  test.each(changes)('a deleted rule stays deleted if $name', ({ after, rules }) => {
-    const files = withEdit(policiesFor(lines), fileOf('db'), /^ {2}ingress:\n.*/ms, '')
-    expect(withoutDns(rulesIn(changed(files, lines, after)))).toEqual(
-      rules.filter((rule) => rule !== 'ingress api -> db on 5432').sort(),
-    )
-  })
-
-  test.each(changes)('a comment stays if $name', ({ after, rules }) => {
-    const comment = '  # The database team owns this policy.\n'
-    const result = changed(withEdit(policiesFor(lines), fileOf('db'), /^spec:\n/m, `$&${comment}`), lines, after)
-    expect(result.get(fileOf('db'))).toContain(comment)
-    expect(withoutDns(rulesIn(result))).toEqual(rules.toSorted())
-  })
-
-  test('a deleted policy returns only when its connection is allowed again', () => {
-    const files = withoutFile(policiesFor(lines), fileOf('db'))
-    expect(changed(files, lines, lines)).toEqual(files)
-    const allowed = new Set(shopOf([apiToDb]).lines.permits.map(keyOfPermit))
-    expect(rulesIn(changed(files, lines, lines, allowed))).toEqual(rulesIn(policiesFor(lines)))
+  test('only if its rules change', () => {
+    const files = editOfDb(/^spec:\n/m, '$&  # The database team owns this.\n')(policiesFor(before))
+    expect(changed(files, before, [apiToDb]).get(fileOf('db'))).toBe(files.get(fileOf('db')))
   })
 })

@@ -7,8 +7,8 @@ import type { Prefix } from '#base/prefix'
 import { refOf } from '#objects/model/meta'
 import type { RuleAccess } from '#policies/access/access-of'
 import { accessOf } from '#policies/access/access-of'
-import type { FileView } from './own-policies'
-import { policiesOfFolder } from './target'
+import type { FileView } from '#policies/reconcile/own-policies'
+import { policiesOfFolder } from '#policies/reconcile/target'
 
 /** A rule, or one of its peers or ports. `path` is its field, such as `spec.ingress[0].from[1]`. */
 export type RulePath = { readonly policy: ObjectRef; readonly path: string }

@@ -12,17 +12,22 @@ import type { CompiledRule } from '#policies/compile/compiled-rule'
 import { additionAnnotation } from '#policies/files/deployed-state'
 import { setAnnotation } from '#policies/files/edit-yaml'
 import { deletedFile } from '#policies/files/policy-manifest'
+import type { Edits } from '#policies/reconcile/edit-policy'
+import {
+  defaultDenyLabel,
+  defaultDenyName,
+  labelsAnnotation,
+  workloadAnnotation,
+} from '#policies/reconcile/own-policies'
+import type { PrintedKind, ReconcileTarget } from '#policies/reconcile/target'
 import { policyName } from '#policies/record/policy-name'
 import { anyValue, labelsText } from '#policies/record/required-labels'
-import type { Edits } from './edit-policy'
-import { defaultDenyLabel, defaultDenyName, labelsAnnotation, workloadAnnotation } from './own-policies'
 import { packNames } from './pack-names'
 import { withPlainLabels } from './print-order'
 import type { PolicyContent } from './print-policy'
 import { printOwnPolicy } from './print-policy'
 import { sourceComment } from './rule-comments'
 import { syncWaveAnnotation } from './sync-wave'
-import type { PrintedKind, ReconcileTarget } from './target'
 
 type NewPolicy = Pick<PolicyContent, 'kind' | 'subject' | 'rules' | 'closed'> & {
   readonly name: string

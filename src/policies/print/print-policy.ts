@@ -9,14 +9,15 @@ import { printAccess, printAccessEnd } from '#policies/access/access-text'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
 import { joinPeers, printCompactOnce, withoutRepetition } from '#policies/files/compact-yaml'
 import { wrapComments } from '#policies/files/wrapped-comments'
+import { policyTypeOf } from '#policies/reconcile/edit-policy'
+import { withDigest } from '#policies/reconcile/rule-digest'
+import type { PrintedKind } from '#policies/reconcile/target'
 import type { CommentedPolicy, CommentedRule } from '#policies/rules/policy-text'
 import { printPolicy } from '#policies/rules/policy-text'
 import { emptyRuleComment } from '#policies/rules/render-cilium-policy'
 import { renderCiliumRules, renderNameRule, renderSelector, renderStandardRule } from '#policies/rules/render-rule'
-import { policyTypeOf, withOwnLastLine } from './edit-policy'
 import { orderOfEnds, plainEnd, sortEnds, sortPorts, withPlainLabels } from './print-order'
 import { commentsOfRule } from './rule-comments'
-import type { PrintedKind } from './target'
 
 export type PolicyContent = {
   readonly namespace: string
@@ -40,19 +41,19 @@ export function printOwnPolicy(content: PolicyContent, head: Pick<CommentedPolic
       ...Object.fromEntries(Object.entries(spec).filter(([key]) => key.endsWith('Selector'))),
       ...(hasPolicyTypes && { policyTypes: closed.map((one) => policyTypeOf[one]) }),
     },
-    ...(ingress && closed.includes('ingress') && { ingress: joinPeers(ingress).map(withOwnLastLine) }),
-    ...(egress && closed.includes('egress') && { egress: joinPeers(egress).map(withOwnLastLine) }),
+    ...(ingress && closed.includes('ingress') && { ingress: joinPeers(ingress).map(withDigest) }),
+    ...(egress && closed.includes('egress') && { egress: joinPeers(egress).map(withDigest) }),
   }
   return wrapComments(withoutActions(printPolicy(policy, printCompactOnce)))
 }
 
 /** Helm runs the actions in a comment too. */
-export function withoutActions(text: string): string {
+function withoutActions(text: string): string {
   return text.replaceAll(/\{(?=\{)/g, '{ ')
 }
 
 /** Returns the policy with one rule for each peer, or for the addresses that share their ports and their decisions. */
-export function renderRules(content: PolicyContent): CommentedPolicy {
+function renderRules(content: PolicyContent): CommentedPolicy {
   const { kind, subject, rules, addsLabels } = content
   const isCilium = kind === 'ciliumnetworkpolicy'
   const inDirection = (direction: Direction): readonly CommentedRule[] | undefined => {
