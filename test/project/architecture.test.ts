@@ -110,17 +110,13 @@ test('the compiler knows no needs, items or files', () => {
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
 })
 
-test('the store, the compiler and the printer import nothing that knows flows or pods', () => {
-  const own = imports.filter(({ from }) =>
-    /^src\/policies\/(?:store|compile|reconcile|handwritten|print|write)\//.test(from.path),
-  )
-  const wrong = own.filter(({ to }) =>
-    /^src\/policies\/(?!(?:findings|record|patterns|access|rules|trial|files|store|compile|reconcile|handwritten|print|write)\/)/.test(
-      to,
-    ),
-  )
-  expect(own.length).toBeGreaterThan(0)
-  expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
+test('the writer and the check import nothing of the review, also indirectly', () => {
+  const byPath = new Map(files.map((file) => [file.path, file]))
+  const reached = new Set(files.filter(({ path }) => /^src\/policies\/(?:source|check|write|print)\//.test(path)))
+  for (const file of reached) for (const { to } of importsOf(file)) if (byPath.has(to)) reached.add(byPath.get(to))
+  const paths = [...reached].map(({ path }) => path)
+  expect(paths).toContain('src/policies/compile/compile.ts')
+  expect(paths.filter((path) => /^src\/policies\/(?:needs|items|assessment|plans|review)\//.test(path))).toEqual([])
 })
 
 test('only the parser and the upgrade read the lines of an earlier format', () => {

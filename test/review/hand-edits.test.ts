@@ -91,11 +91,14 @@ describe('a deleted line', () => {
     expect(await shop.works('shop/api', 'shop/db:5432')).toBe(false)
   })
 
-  test('stops the command if no comment shows that the rules were compiled for it', async () => {
+  test('stops the command if no digest shows that the rules were compiled for it', async () => {
     const shop = await closedSource()
-    shop.dropComments()
+    shop.edit(ofDb, (text) => text.replaceAll(/ # rule .*/g, ''))
     shop.deleteLine(ofShop, 'allow shop/api -> shop/db')
-    expect(await shop.compile()).toMatchObject({ code: 2, err: expect.stringContaining('no line has the egress rule') })
+    expect(await shop.compile()).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('no line has the ingress rule'),
+    })
   })
 
   test('of a wait blocks its connection, which is a question again', async () => {
@@ -247,7 +250,7 @@ describe('a write besides policy compile', () => {
   test('is not stopped by an edit in another namespace', async () => {
     const shop = await closedSource()
     shop.edit(ofDb, (text) => text + ruleForWeb)
-    expect((await shop.allow('pay/gateway', 'pay/ledger:9001')).code).toBe(0)
+    expect((await shop.allow('pay/gateway', '10.9.0.0/24:443')).code).toBe(0)
     expect(shop.read(ofDb)).toContain(ruleForWeb)
   })
 
@@ -266,7 +269,7 @@ test('a review that decides nothing judges an edited policy as it is, also if it
   rmSync(shop.path('policies/shop/zz-shop.default-deny-ingress.networkpolicy.yaml'))
   const before = shop.files()
   const { items } = await shop.review()
-  expect(items.map(({ code }) => code)).toEqual(expect.arrayContaining(['rule-exceeds', 'default-deny-missing']))
+  expect(items.map(({ code }) => code)).toEqual(expect.arrayContaining(['rule-unused', 'default-deny-missing']))
   expect([(await shop.review('--allow', 'usual')).code, shop.files()]).toEqual([2, before])
 })
 

@@ -78,9 +78,9 @@ describe('the accepted rule for the internet', () => {
     return copy
   }
 
-  test('is not accepted by a denial after the user has widened it', async () => {
+  test('stops a denial after the user has widened it', async () => {
     const { decide, address } = await widenedByHand()
-    expect(await decide(`--deny ${address}`)).toMatchObject({ code: 1, items: [{ kind: 'open' }] })
+    expect(await decide(`--deny ${address}`)).toMatchObject({ code: 2, err: expect.stringContaining('no line has') })
   })
 
   test('takes its acceptance with it, even if its peers have changed', async () => {

@@ -5,7 +5,6 @@ import { escapeControlCharacters } from '#base/text'
 import { checkFiles } from '#policies/check/check-files'
 import type { FilesClaim, FilesVerdict } from '#policies/check/verdict'
 import type { KnownObjects } from '#policies/source/lines-setting'
-import { assessmentOf } from '#policies/source/lines-setting'
 import { wordConflict, wordDoubt } from '#policies/words/conflict-words'
 import type { EntryDirectory } from '#sources/policies/open-entry-directory'
 import type { ContextFlags } from '../input/read-context'
@@ -34,7 +33,7 @@ export async function passesCheck(io: Io, checked: CheckedDirectory, flags: Cont
   const verdict =
     ofFiles.status === 'ready' || needsCompiling(ofFiles)
       ? ofFiles
-      : checkFiles(workspace, claim, assessmentOf({ objects: await readObjects() }, workspace))
+      : checkFiles(workspace, claim, (await readObjects())(workspace))
   const lines =
     verdict.status === 'not-ready'
       ? wordRefusal(verdict, checked)

@@ -8,6 +8,7 @@ import { QueryError } from '#diagnosis/context/query-error'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { createAssessor } from '#policies/assessment/assess-cluster'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
+import { knownObjectsOf } from '#policies/plans/known-objects'
 import type { KnownObjects } from '#policies/source/lines-setting'
 import { findRoot } from '#sources/policies/find-root'
 import { relative } from '#system/paths'
@@ -42,7 +43,7 @@ export async function readKnownObjects(
     { isUnrecorded: true, clock: Date.now() * 1000 },
     directoryOfCluster(context.cluster),
   )
-  return { assess: createAssessor(collection.finish([])) }
+  return knownObjectsOf(createAssessor(collection.finish([])))
 }
 
 /** A directory with only policies can be part of a repository that has the workloads. */

@@ -18,10 +18,10 @@ import { addDeclaredNeeds } from '#policies/needs/declared-needs'
 import { addNeed, apiServerEnd, type End, type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { endOf, type NeedSources } from '#policies/needs/recorded-needs'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
+import { copiedDecisionsAt, copiesOf } from '#policies/store/copied-decisions'
 import type { Decisions } from '#policies/store/decisions'
 import { decisionsOfFiles } from '#policies/store/join-decisions'
 import { collectEvidence, type Evidence } from './collect-evidence'
-import { copiedDecisionsAt, copiesOf } from './copied-decisions'
 
 export type IntendedBlock = {
   readonly connection: string

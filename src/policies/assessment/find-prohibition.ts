@@ -12,10 +12,10 @@ import { linesWithId } from '#policies/decisions/stored-ends'
 import type { Need } from '#policies/needs/need'
 import { namespacesOf } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
+import { copiesOf } from '#policies/store/copied-decisions'
 import type { Decisions, Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import type { ClusterAssessment } from './assess-cluster'
-import { copiesOf } from './copied-decisions'
 
 export type Prohibition = {
   readonly by: NonNullable<Closure['forbiddenBy']>

@@ -1,15 +1,12 @@
 /** Tests that a stated connection works at both ends. */
 
 import { isGlob, matchesGlob } from '#base/glob'
-import { meshOf } from '#network/istio/enrollment'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { directions, podsIn, subjectSideOf } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { subjectOfPolicy } from '#policies/access/access-of'
 import { containsPorts, isSameEnd } from '#policies/access/beyond'
-import { showsPlatform } from '#policies/assessment/cluster-platform'
-import { cutsOfPattern } from '#policies/assessment/stated-cuts'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, podEndsOf, printPattern } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
@@ -23,7 +20,6 @@ import { connectionsOfTitle } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
 import type { CheckedFiles } from './known-ends'
-import { knowsEnds } from './known-ends'
 import type { CheckResults, ConnectionConflict, LineDoubt, LineNote } from './verdict'
 import { typedConnectionOf } from './verdict'
 
@@ -40,13 +36,12 @@ export function checkAllowed(files: CheckedFiles, pattern: Pattern): CheckResult
 /** The objects decide if they have both ends, because they also show a policy that denies. */
 function denyingEndsOf({ workspace, objects }: CheckedFiles, pattern: Pattern): readonly ConnectionConflict[] {
   const connection = typedConnectionOf(pattern)
-  const ends =
-    objects !== undefined && knowsEnds(objects, pattern)
-      ? cutsOfPattern(objects, pattern)
-      : directions.flatMap((direction) => {
-          const end = pattern[subjectSideOf({ direction })]
-          return isPods(end) && mayDeny(workspace, pattern, direction) ? { namespace: end.namespace, direction } : []
-        })
+  const ends = objects?.knowsEnds(pattern)
+    ? objects.cutsOf(pattern)
+    : directions.flatMap((direction) => {
+        const end = pattern[subjectSideOf({ direction })]
+        return isPods(end) && mayDeny(workspace, pattern, direction) ? { namespace: end.namespace, direction } : []
+      })
   return ends.map(({ namespace, direction }) => ({ kind: 'end-denies', connection, namespace, direction }))
 }
 
@@ -83,10 +78,10 @@ function unreadEndsOf(workspace: Workspace, pattern: Pattern): readonly LineNote
 export function doubtsOfAllowed({ workspace, objects }: CheckedFiles, pattern: Pattern): readonly LineDoubt[] {
   const isChecked = (subject: Unchecked): boolean => {
     if (objects === undefined) return false
-    if (subject === 'port') return knowsEnds(objects, { ...pattern, client: pattern.server })
+    if (subject === 'port') return objects.knowsEnds({ ...pattern, client: pattern.server })
     // Manifests show neither the plugin nor which pods are enrolled.
-    const showsSubject = subject === 'mesh' ? meshOf(objects.context.cluster) !== undefined : showsPlatform(objects)
-    return showsSubject && knowsEnds(objects, pattern)
+    const showsSubject = subject === 'mesh' ? objects.hasMesh() : objects.showsPlatform()
+    return showsSubject && objects.knowsEnds(pattern)
   }
   return uncheckedOf(workspace, pattern)
     .filter((subject) => !isChecked(subject))

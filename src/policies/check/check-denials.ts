@@ -12,7 +12,6 @@ import { allowedBy, deniesSet, isNamedByPerson, namespacesOfLine } from '#polici
 import { isStrictlyWithin, within } from '#policies/access/beyond'
 import type { Pattern } from '#policies/patterns/pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
-import type { ReachQuestion } from '#policies/reach/question'
 import { knownDecisions, sharedFilesOf } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { inheritedFilesOf, parseAccessOf } from '#policies/store/decision-store'
@@ -25,7 +24,7 @@ import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
 import type { Leak } from './find-leaks'
 import { findLeaks, placeOfRule } from './find-leaks'
-import type { CheckedFiles } from './known-ends'
+import type { CheckedFiles, ExceptedPattern } from './known-ends'
 import { patternOfConnection } from './known-ends'
 import type { FoundConflict, Settled } from './settle-conflicts'
 import { settleConflicts } from './settle-conflicts'
@@ -165,7 +164,7 @@ function questionOfDenial(
   workspace: Workspace,
   denial: AccessLine,
   connection: TypedConnection,
-): ReachQuestion | undefined {
+): ExceptedPattern | undefined {
   const pattern = patternOfConnection(connection)
   return pattern && { pattern, exceptions: sparedPatternsOf(workspace, denial) }
 }

@@ -2,7 +2,6 @@
 
 import { distinctValues } from '#base/distinct-values'
 import { matchesGlob } from '#base/glob'
-import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Pattern } from '#policies/patterns/pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
@@ -14,15 +13,15 @@ import { checkGuarantees } from './check-guarantees'
 import { conflictsOfRules } from './check-rules'
 import { conflictsOfEnds } from './compare-ends'
 import { conflictsOfWorkloads } from './compare-workloads'
-import type { CheckedFiles } from './known-ends'
+import type { CheckedFiles, ObjectFacts } from './known-ends'
 import { rejectBrokenFiles } from './reject-broken-files'
 import type { CheckResults, FilesClaim, FilesVerdict, LineNote } from './verdict'
 
 /**
- * `objects` is the assessment of these files among the cluster's objects, if the caller has read any.
+ * `objects` is what the cluster's objects show about these files, if the caller has read any.
  * It throws a `QueryError` for a file that cannot mean what it says.
  */
-export function checkFiles(workspace: Workspace, claim: FilesClaim, objects?: ClusterAssessment): FilesVerdict {
+export function checkFiles(workspace: Workspace, claim: FilesClaim, objects?: ObjectFacts): FilesVerdict {
   const namespaces = namespacesOfClaim(workspace, claim)
   rejectBrokenFiles(workspace, namespaces)
   const files = { workspace, objects }

@@ -1,10 +1,6 @@
 /** Lets the objects decide what the selectors have found. They show the labels that no selector has, and every kind of policy. */
 
-import { findExample } from '#policies/reach/find-example'
-import { populationOf } from '#policies/reach/population'
-import type { ReachQuestion } from '#policies/reach/question'
-import type { CheckedFiles } from './known-ends'
-import { knowsEnds } from './known-ends'
+import type { CheckedFiles, ExceptedPattern } from './known-ends'
 import type { ConnectionConflict, LineDoubt } from './verdict'
 
 /** `isCertain` is false for a conflict that the selectors only make possible. */
@@ -16,10 +12,10 @@ export type Settled = { readonly conflicts: readonly ConnectionConflict[]; reado
 export function settleConflicts(
   { objects }: CheckedFiles,
   found: readonly FoundConflict[],
-  question: ReachQuestion | undefined,
+  question: ExceptedPattern | undefined,
 ): Settled {
-  const canDecide = found.length > 0 && objects && question && knowsEnds(objects, question.pattern)
-  const result = canDecide ? findExample(populationOf(objects), question).kind : 'unknown'
+  const canDecide = found.length > 0 && objects && question && objects.knowsEnds(question.pattern)
+  const result = canDecide ? objects.reach(question) : 'unknown'
   if (result === 'none') return { conflicts: [], doubts: [] }
   const certain = found.filter(({ isCertain }) => isCertain)
   if (certain.length > 0) return { conflicts: certain.map(({ conflict }) => conflict), doubts: [] }

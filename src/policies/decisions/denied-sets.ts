@@ -12,8 +12,7 @@ import { dnsPort } from '#flows/identify-peer'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import type { AccessEnd, AccessSet } from '#policies/access/access'
 import { publicClientEnds } from '#policies/access/access'
-import type { AccessLine, LineFacts } from '#policies/access/access-line'
-import { deniesSet } from '#policies/access/access-line'
+import type { LineFacts } from '#policies/access/access-line'
 import { isSameEnd } from '#policies/access/beyond'
 import { isGone } from '#policies/needs/lifetime'
 import type { End, Need, Side, Widening } from '#policies/needs/need'
@@ -21,37 +20,25 @@ import { addressesOf, sides } from '#policies/needs/need'
 import type { Pattern } from '#policies/patterns/pattern'
 import { namesOwner } from '#policies/patterns/pattern-scope'
 import type { PodOwner } from '#policies/record/pod-owners'
-import type { DecidedConnection, Decisions, Denial } from '#policies/store/decisions'
-import { titleOfDecision } from '#policies/store/decisions'
+import type { DecidedConnection, Decisions, Denial, StoredConnection } from '#policies/store/decisions'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import { parseConnection } from '#policies/store/parse-subject'
+import { setDenialsOf } from '#policies/store/spared-lines'
 import { isSet, isSetOfPeers, isSetOfPods, parseTitledEnd } from '#policies/store/titled-ends'
 import { mergedEnd } from './ids'
 import { endsOfOwner } from './owner-ends'
 import { endOfOwner, portsOfNeed } from './pattern-of-need'
-import type { Deciding, StoredConnection } from './stored-ends'
-import { hasEndAt, linesWithId, ownersAt, storedEndsOf } from './stored-ends'
+import type { Deciding } from './stored-ends'
+import { hasEndAt, ownersAt, storedEndsOf } from './stored-ends'
 
 export function portRangeOfDenial({ port, endPort = port }: DecidedConnection): PortRange {
   return { from: port, to: endPort }
 }
 
-export const setDenialsOf = memoize(({ denials }: Decisions): readonly Denial[] => [
-  // The decisions files of both ends have the same denial.
-  ...new Map(
-    denials.filter(isSet).map((denial) => [`${denial.id} ${titleOfDecision({ subject: denial })}`, denial]),
-  ).values(),
-])
-
 const setDenialsById = memoize((decisions: Decisions) => new Map(setDenialsOf(decisions).map((one) => [one.id, one])))
 
 export function setDenialWithId(decisions: Decisions, id: string): Denial | undefined {
   return setDenialsById(decisions).get(id)
-}
-
-/** Returns the line that has the set of a denial. One that a person has typed has none yet, and neither has one of 0.12.0. */
-export function storedSetOf(decisions: Decisions, { id }: Denial): AccessLine | undefined {
-  return linesWithId(decisions, id).find(deniesSet)
 }
 
 /** Returns the selectors and addresses of a set, or undefined if the input does not show what one of its ends is. */

@@ -9,16 +9,13 @@ import { printAccessEnd } from '#policies/access/access-text'
 import { isGone, type Lifetimes } from '#policies/needs/lifetime'
 import type { End, Need, Side } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
-import type { DecidedConnection, Decisions, Wait } from '#policies/store/decisions'
+import type { Decisions, StoredConnection, Wait } from '#policies/store/decisions'
 import { namespaceInTitle, namespacesInSubject } from '#policies/store/titled-ends'
 import { idOfNeed } from './ids'
 import { endsOfOwner } from './owner-ends'
 import { ownersWithTitle } from './owners-by-title'
 
 export type Deciding = Pick<Lifetimes, 'inventory' | 'unlisted'> & { readonly decisions: Decisions }
-
-/** The connection of a denial or a wait. One that the running command denies has no id yet. */
-export type StoredConnection = DecidedConnection & { readonly id?: string }
 
 const linesById = memoize(({ lines }: StoredAccess) => groupBy(lines, ({ id }) => id))
 

@@ -59,7 +59,8 @@ export function changeLines(
     const { lines = current, allowed = [], noted = [], withdrawn: named = [], closes = [], parts = [] } = wanted
     const target = targetOfView(view)
     const before = storedLinesOf(view)
-    const removed = accessOfParts(view.workspace, parts)
+    const whole = parts.filter(({ except }) => except === undefined)
+    const removed = accessOfParts(view.workspace, whole)
     const after = withAcceptedRules(target, withAllowed(view, lines, { permits: allowed, notes: noted }), removed)
     const refusal = refusalIn(view, { before, after, closes, allowed, withdrawn: [...removed, ...named] })
     if (refusal === undefined) rewriteNamespace(target, { before, after, closes, parts: parts.map(pathOfPart) }, edits)
@@ -69,7 +70,7 @@ export function changeLines(
       printDefaultDenies(target, { before: storedRulesOf(view), after: compile(after, target.platform), closes }, edits)
     // The default deny of a template is only assumed.
     if (closes.length === 0) rejectTemplates(view, edits)
-    const withdrawn = [...(view.input.staged?.withdrawn ?? []), ...removed]
+    const withdrawn = [...(view.input.staged?.withdrawn ?? []), ...accessOfParts(view.workspace, parts)]
     staged.set(view.namespace, { ...after, disabled: before.disabled, withdrawn, refusal })
   })
   return { workspace: withStaged(workspace, staged), paths }

@@ -7,23 +7,29 @@ import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
 import { refOf } from '#objects/model/meta'
 import { decisionsAnnotation } from '#objects/model/policy-kinds'
+import type { AccessSet } from '#policies/access/access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { copiesOf, maxCopyBytes } from '#policies/assessment/copied-decisions'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { accessOfSet } from '#policies/decisions/denied-sets'
+import type { Deciding } from '#policies/decisions/stored-ends'
 import { policiesByName } from '#policies/files/deployed-state'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { uncopiedId, uncopiedItems } from '#policies/items/codes/decisions-uncopied'
 import type { Choices } from '#policies/plans/choose-items'
 import { reasonsOf } from '#policies/plans/choose-items'
-import { carrierOf, copyOf, hasSameLines } from '#policies/plans/copy-decisions'
+import type { Copy } from '#policies/print/copy-decisions'
+import { carrierOf, copyOf, hasSameLines } from '#policies/print/copy-decisions'
 import { writeCopy } from '#policies/print/write-copy'
 import { editPolicies } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { closedCluster } from '#policies/store/closed-cluster'
+import { copiesOf, maxCopyBytes } from '#policies/store/copied-decisions'
+import type { Denial } from '#policies/store/decisions'
 import { isReviewFile } from '#policies/store/decisions'
 import { parseDecisions } from '#policies/store/decisions-text'
 import { decisionsOfWorkspace } from '#policies/store/join-decisions'
+import type { NamespaceInput } from '#policies/store/workspace'
 import { parseInput } from '#policies/store/workspace'
 import type { Outcome } from './close-namespaces'
 
@@ -95,13 +101,24 @@ function copyStateOf(assessment: ClusterAssessment, namespace: string): CopyStat
   const carrier = input && carrierOf(parseInput(namespace, input), namespace)
   if (input === undefined || carrier === undefined) return undefined
   const written = carrier.annotations[decisionsAnnotation] ?? ''
-  const { text } = copyOf(assessment, namespace, input)
+  const { text } = copyInCluster(assessment, namespace, input)
   // The copy of 0.11.0 has further guarantees. It stays until a decision changes it.
   const isOlder =
     written !== '' &&
     !hasSameLines(written, text) &&
-    hasSameLines(written, copyOf(assessment, namespace, input, true).text)
+    hasSameLines(written, copyInCluster(assessment, namespace, input, true).text)
   return { namespace, carrier, written, wanted: isOlder ? written : text }
+}
+
+function copyInCluster(
+  assessment: Deciding & Pick<ClusterAssessment, 'workspace'>,
+  namespace: string,
+  input: NamespaceInput,
+  hasEveryGuarantee = false,
+): Copy {
+  const { decisions, workspace, inventory } = assessment
+  const findSet = (denial: Denial): AccessSet | undefined => accessOfSet(assessment, denial)
+  return copyOf({ decisions, workspace, inventory, findSet }, namespace, input, hasEveryGuarantee)
 }
 
 function isEditable({ workspace, judged }: ClusterAssessment, { namespace, carrier, wanted }: CopyState): boolean {
@@ -141,7 +158,7 @@ export function unappliedCopyOf(applied: Cluster, parsed: ParsedFiles, namespace
 /** Warns of a copy that the cluster ignores, and of decisions that do not fit into one. */
 export function copyNotes(view: Assessed): readonly Finding[] {
   const { namespace, input, today, judged } = view
-  const omitted = judged.has(namespace) && !input.isApplied ? copyOf(view, namespace, input).omitted : 0
+  const omitted = judged.has(namespace) && !input.isApplied ? copyInCluster(view, namespace, input).omitted : 0
   if (omitted > 0)
     return [
       reviewFinding('review.cluster-differs', {

@@ -5,6 +5,7 @@ import { printDay } from '#flows/instant'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { presentTimeOf } from '#policies/decisions/waits'
 import type { Choices } from '#policies/plans/choose-items'
+import { knownObjectsOf } from '#policies/plans/known-objects'
 import { editedSince } from '#policies/reconcile/edited-since'
 import type { LinesSetting } from '#policies/source/lines-setting'
 import { setLines } from '#policies/source/set-lines'
@@ -27,7 +28,7 @@ export function withSetLines(
 function linesSettingOf(assessment: ClusterAssessment, assess: Assessor): LinesSetting {
   return {
     today: printDay(presentTimeOf(assessment)),
-    objects: { assess },
+    objects: knownObjectsOf(assess),
     commandOf: (verb, [client, server]) => shellCommand`portolan policy ${verb} ${client} ${server}`,
   }
 }

@@ -7,16 +7,12 @@ import { accessIn } from '#policies/access/access'
 import { accessSides, deniesSet } from '#policies/access/access-line'
 import { containsEnd, isStrictlyWithin } from '#policies/access/beyond'
 import { sharesPorts } from '#policies/access/overlap'
-import { findAddedViolation } from '#policies/assessment/judge-guarantees'
 import { uncheckedOf } from '#policies/check/check-allowed'
 import { denialsOf, leaksOfDenial } from '#policies/check/check-denials'
 import type { LineViolation } from '#policies/check/find-violations'
 import { findViolations } from '#policies/check/find-violations'
-import { knowsEnds } from '#policies/check/known-ends'
 import type { ConnectionConflict } from '#policies/check/verdict'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
-import { whyUnwritable } from '#policies/plans/choose-patterns'
-import { permitsOfPattern } from '#policies/plans/write-pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { parseAccessOf } from '#policies/store/decision-store'
@@ -28,7 +24,7 @@ import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
 import { rejectUnwritable } from './define-words'
 import type { LinesSetting } from './lines-setting'
-import { assessmentOf } from './lines-setting'
+import { knownClusterOf } from './lines-setting'
 import { convertedNamespaceOf } from './write-lines'
 
 /**
@@ -48,10 +44,9 @@ export function furtherPermitsOf(
   const contexts = namespaces.map((namespace) => parseAccessOf(convertedNamespaceOf(workspace, namespace).file).context)
   for (const context of contexts) rejectUnwritable(context, pattern, place, undefined)
   if (setting.objects === undefined && uncheckedOf(workspace, pattern).length === 0) return []
-  const assessment = assessmentOf(setting, workspace)
-  for (const context of contexts) rejectUnwritable(context, pattern, place, assessment)
-  const canDraft = knowsEnds(assessment, pattern) && whyUnwritable(assessment, pattern) === undefined
-  return canDraft ? permitsOfPattern(assessment, stated, namespaces) : []
+  const cluster = knownClusterOf(setting, workspace)
+  for (const context of contexts) rejectUnwritable(context, pattern, place, cluster)
+  return cluster.permitsOf(stated, namespaces)
 }
 
 /**
@@ -75,9 +70,9 @@ export function conflictsOfGuarantees(
   const isRefuted = ({ guarantee, permit }: LineViolation): boolean => {
     const stated = decisions.patterns.find(({ id }) => id === permit.facts.id)
     if (stated === undefined) return true
-    const [old, next] = [assessmentOf(setting, before), assessmentOf(setting, after)]
-    if (![stated, guarantee].every(({ pattern }) => knowsEnds(next, pattern))) return false
-    return findAddedViolation(old, next, guarantee).kind === 'none'
+    const cluster = knownClusterOf(setting, after)
+    const isKnown = [stated, guarantee].every(({ pattern }) => cluster.knowsEnds(pattern))
+    return isKnown && !cluster.mayAddViolation(before, guarantee)
   }
   const table = workloadsOfStore(storeOf(after))
   const conflicts = violations

@@ -3,9 +3,6 @@
 import { badRequest } from '#diagnosis/context/query-error'
 import { refOf } from '#objects/model/meta'
 import { isOfPortolan } from '#policies/access/access-of'
-import { viewOf } from '#policies/assessment/namespace-view'
-import { storeAccess } from '#policies/plans/store-access'
-import { storedLinesOf } from '#policies/plans/stored-lines'
 import { isUnlocked } from '#policies/reconcile/own-policies'
 import { folderOf, policiesOfFolder } from '#policies/reconcile/target'
 import { accessFormat } from '#policies/store/access-file'
@@ -17,7 +14,7 @@ import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { accessFileOf, isConverted, storeOf } from '#policies/store/workspace'
 import type { LinesSetting } from './lines-setting'
-import { assessmentOf } from './lines-setting'
+import { knownClusterOf } from './lines-setting'
 
 /** Returns those of the namespaces that have lines or policies of Portolan's in an earlier format. */
 export function olderNamespacesAmong(workspace: Workspace, namespaces: Iterable<string>): readonly string[] {
@@ -49,20 +46,16 @@ export function convertNamespaces(
   namespaces: readonly string[],
   setting: LinesSetting,
 ): Workspace {
-  if (namespaces.length === 0) return workspace
-  const assessment = assessmentOf(setting, workspace)
-  const views = namespaces.map((namespace) => viewOf(assessment, namespace))
-  return storeAccess(workspace, assessment, views, workspace, { isConversion: true })
+  return namespaces.length === 0 ? workspace : knownClusterOf(setting, workspace).convert(namespaces)
 }
 
 /** Throws unless the lines and the rules of these namespaces agree, because no earlier format says which of them a person has edited. */
 export function rejectEarlierEdits(workspace: Workspace, namespaces: readonly string[], setting: LinesSetting): void {
   if (namespaces.length === 0) return
-  const assessment = assessmentOf(setting, workspace)
+  const cluster = knownClusterOf(setting, workspace)
   const table = workloadsOfStore(storeOf(convertNamespaces(workspace, namespaces, setting)))
   const differences = namespaces.flatMap((namespace) => {
-    const view = viewOf(assessment, namespace)
-    const { permits, disabled = [] } = storedLinesOf(view)
+    const { permits, disabled = [] } = cluster.adoptedLinesOf(namespace)
     const describe =
       (problem: string) =>
       (permit: Permit): string => {

@@ -4,14 +4,10 @@ import { didYouMean } from '#base/closest-name'
 import { isGlob } from '#base/glob'
 import { badRequest } from '#diagnosis/context/query-error'
 import { canHaveName } from '#objects/model/name-policy'
-import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { undefinedWordsOf } from '#policies/check/check-rules'
 import { differenceOf } from '#policies/check/compare-workloads'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods } from '#policies/patterns/pattern'
-import { addressesOfCluster, workloadFinderOf } from '#policies/plans/describe-cluster'
-import { problemOfEnd, problemOfServer } from '#policies/reach/check-names'
-import { populationOf } from '#policies/reach/population'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { storeLines } from '#policies/reconcile/store-lines'
 import type { StoredRow } from '#policies/store/access-file'
@@ -30,8 +26,8 @@ import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { accessFileOf, storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LineWarning } from './lines-report'
-import type { LinesSetting } from './lines-setting'
-import { assessmentOf } from './lines-setting'
+import type { KnownCluster, LinesSetting } from './lines-setting'
+import { knownClusterOf } from './lines-setting'
 
 /** Returns the files in which every word of some rows is defined. `placeOf` names such a row in an error, and is false for the others. */
 export function defineWords(
@@ -56,7 +52,7 @@ export function defineWords(
 /** Returns the workloads whose own directory has other labels than the objects. */
 export function warningsOfWorkloads(workspace: Workspace, setting: LinesSetting): readonly LineWarning[] {
   if (setting.objects === undefined) return []
-  const findWorkloads = workloadFinderOf(assessmentOf(setting, workspace))
+  const { findWorkloads } = knownClusterOf(setting, workspace)
   return [...workloadsOfStore(storeOf(workspace)).values()].flat().flatMap((line) => {
     const present = findWorkloads(line.namespace, line.name).find(({ kind }) => kind === line.kind)
     const file = accessFileOf(workspace, line.namespace)
@@ -73,18 +69,19 @@ function withDefinitions(
   const { context, hasPlatform } = parseAccessOf(file)
   const ofFiles = { ...context, workloads: workloadsOfStore(storeOf(workspace)) }
   for (const stored of rows) for (const word of undefinedWordsOf(ofFiles, stored)) rejectGlob(word, stored.place)
-  const assessment = rows.some((row) => undefinedWordsOf(ofFiles, row).length > 0)
-    ? assessmentOf(setting, workspace, true)
+  const cluster = rows.some((row) => undefinedWordsOf(ofFiles, row).length > 0)
+    ? knownClusterOf(setting, workspace, true)
     : undefined
   const findWorkloads: WorkloadFinder = (namespace, name) =>
     ofFiles.workloads.get(`${namespace}/${name}`)?.map((line) => ({ ...line, group: undefined })) ??
-    (assessment ? workloadFinderOf(assessment)(namespace, name) : [])
-  const platform = hasPlatform && assessment ? { ...context.platform, ...addressesOfCluster(assessment) } : undefined
+    cluster?.findWorkloads(namespace, name) ??
+    []
+  const platform = hasPlatform && cluster ? { ...context.platform, ...cluster.addresses() } : undefined
   const defined = storeLines(file, [], { ...keepingDecisions(workspace), platform, findWorkloads })
   const next = parseAccessOf(defined).context
   for (const stored of rows) {
     const [word] = undefinedWordsOf(next, stored)
-    if (word !== undefined) throw badRequest(`${stored.place}: ${whyUndefined(word, ofFiles.workloads, assessment)}`)
+    if (word !== undefined) throw badRequest(`${stored.place}: ${whyUndefined(word, ofFiles.workloads, cluster)}`)
   }
   return defined
 }
@@ -101,17 +98,13 @@ function rejectGlob({ pattern, text }: EndWord, place: string): void {
     )
 }
 
-function whyUndefined(
-  { pattern, text }: EndWord,
-  known: WorkloadTable,
-  assessment: ClusterAssessment | undefined,
-): string {
+function whyUndefined({ pattern, text }: EndWord, known: WorkloadTable, cluster: KnownCluster | undefined): string {
   if (pattern?.kind !== 'workload')
     return `the files lack the addresses of ${text}; add the cluster with --context or --from, or write their subnet`
   const name = `${pattern.namespace}/${pattern.name}`
   const hint = didYouMean(name, known.keys())
   if (hint !== undefined) return `there is no workload ${name}${hint}`
-  const ofObjects = assessment?.inventory.byKey.size ? problemOfEnd(populationOf(assessment), pattern) : undefined
+  const ofObjects = cluster?.problemOfEnd(pattern)
   const advice = `name its manifests with --from, or add the line "workload ${name} Deployment app=${pattern.name}" with its kind and labels`
   if (ofObjects === undefined) return `no file says which pods ${name} is; ${advice}`
   return `${ofObjects}\nIf it is a new workload, ${advice}`
@@ -122,9 +115,9 @@ export function rejectUnwritable(
   { platform }: LineContext,
   pattern: Pattern,
   place: string,
-  assessment: ClusterAssessment | undefined,
+  cluster: KnownCluster | undefined,
 ): void {
-  const problem = whyNoRule(platform, pattern) ?? (assessment && problemOfServer(assessment.inventory, pattern))
+  const problem = whyNoRule(platform, pattern) ?? cluster?.problemOfServer(pattern)
   if (problem !== undefined) throw badRequest(`${place}: ${problem}`)
 }
 

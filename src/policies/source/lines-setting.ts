@@ -1,10 +1,14 @@
 /** What a command on the lines gets from its caller. Objects are read only if the files do not decide it. */
 
-import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { hasOwnPolicies } from '#policies/assessment/namespace-view'
 import { checkFiles } from '#policies/check/check-files'
+import type { ObjectFacts } from '#policies/check/known-ends'
 import type { FilesClaim, FilesVerdict, TypedConnection } from '#policies/check/verdict'
-import type { Workspace } from '#policies/store/workspace'
+import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
+import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
+import type { PlatformLine } from '#policies/store/lines/platform-line'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
+import type { Permit } from '#policies/store/permits'
+import type { AdoptedLines, Workspace } from '#policies/store/workspace'
 
 export type LinesSetting = {
   /** The UTC date. */
@@ -15,7 +19,26 @@ export type LinesSetting = {
   readonly commandOf: (verb: 'allow' | 'block', connection: TypedConnection) => string
 }
 
-export type KnownObjects = { readonly assess: Assessor }
+/** Returns what the objects show about some files. */
+export type KnownObjects = (workspace: Workspace) => KnownCluster
+
+/** Everything that a write learns from a cluster. */
+export type KnownCluster = ObjectFacts & {
+  readonly findWorkloads: WorkloadFinder
+  readonly addresses: () => Pick<PlatformLine, 'nodes' | 'apiServers'>
+  /** Says why the objects lack a workload. It is undefined if they have no workloads at all. */
+  readonly problemOfEnd: (end: PodsEnd) => string | undefined
+  /** Says that a pattern has the name or the port of a Service, and not those of its pods. */
+  readonly problemOfServer: (pattern: Pattern) => string | undefined
+  /** Returns the rules that a stated line needs in these namespaces, such as those for the tunnel of a mesh. */
+  readonly permitsOf: (stated: StatedPattern, namespaces: readonly string[]) => readonly Permit[]
+  /** False if no pod can violate the guarantee that could not under the files `before`. */
+  readonly mayAddViolation: (before: Workspace, guarantee: StatedPattern) => boolean
+  /** Returns the lines of a namespace with an earlier format, which agree with its rules. */
+  readonly adoptedLinesOf: (namespace: string) => AdoptedLines
+  /** Returns the files with these namespaces in the present format. No rule changes. */
+  readonly convert: (namespaces: readonly string[]) => Workspace
+}
 
 /**
  * Thrown if the files alone do not decide a command. The caller then reads objects, and repeats it.
@@ -29,21 +52,14 @@ export class ObjectsNeeded extends Error {
   }
 }
 
-/** Returns the assessment of the files among the objects. It throws `ObjectsNeeded` until the caller has read those. */
-export function assessmentOf(
-  { objects }: Pick<LinesSetting, 'objects'>,
-  workspace: Workspace,
-  isRequired = false,
-): ClusterAssessment {
+/** Returns what the objects show about these files. It throws `ObjectsNeeded` until the caller has read those. */
+export function knownClusterOf({ objects }: LinesSetting, workspace: Workspace, isRequired = false): KnownCluster {
   if (objects === undefined) throw new ObjectsNeeded(isRequired)
-  return objects.assess(
-    workspace,
-    new Set([...workspace].flatMap(([name, input]) => (hasOwnPolicies(name, input) ? name : []))),
-  )
+  return objects(workspace)
 }
 
 /** Returns the verdict of the check. It throws `ObjectsNeeded` if objects that the caller has not read could improve it. */
 export function verdictOf(setting: LinesSetting, workspace: Workspace, claim: FilesClaim): FilesVerdict {
   const ofFiles = setting.objects === undefined ? checkFiles(workspace, claim) : undefined
-  return ofFiles?.status === 'ready' ? ofFiles : checkFiles(workspace, claim, assessmentOf(setting, workspace))
+  return ofFiles?.status === 'ready' ? ofFiles : checkFiles(workspace, claim, knownClusterOf(setting, workspace))
 }

@@ -13,7 +13,6 @@ import { pathsOfAccess } from '#policies/handwritten/rule-paths'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, printPattern, printPorts } from '#policies/patterns/pattern'
 import { portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
-import { problemOfServer } from '#policies/reach/check-names'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
@@ -30,7 +29,7 @@ import { connectionsOfTitle, parseTitledEnd, titleOfPatternEnd, titleOfSide } fr
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LinesSetting } from './lines-setting'
-import { assessmentOf } from './lines-setting'
+import { knownClusterOf } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
 import { filesOfNamespaces, withRow, writeOfChange } from './type-row'
 import { convertedNamespaceOf, writeLines } from './write-lines'
@@ -210,6 +209,6 @@ function rejectServicePort(
       titleOfSide(line, 'server') === server &&
       denials.some(({ ports }) => sharesPorts(ports, line.ports)),
   )
-  const problem = isKnown ? undefined : problemOfServer(assessmentOf(setting, workspace).inventory, pattern)
+  const problem = isKnown ? undefined : knownClusterOf(setting, workspace).problemOfServer(pattern)
   if (problem !== undefined) throw badRequest(`${printPattern(pattern)}: ${problem}`)
 }

@@ -148,3 +148,6 @@ export function titleOfDecision({ subject }: Pick<Decision, 'subject'>): string 
 }
 
 export const noDecisions = indexDecisions([])
+
+/** The connection of a denial or a wait. One that the running command denies has no id yet. */
+export type StoredConnection = DecidedConnection & { readonly id?: string }

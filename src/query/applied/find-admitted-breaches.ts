@@ -8,7 +8,6 @@ import { microsPerSecond } from '#flows/instant'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { copiesOf } from '#policies/assessment/copied-decisions'
 import type { PolicyPast } from '#policies/assessment/find-breaches'
 import {
   describeBreaches,
@@ -24,6 +23,7 @@ import type { Pattern } from '#policies/patterns/pattern'
 import { includesUnderAnyName } from '#policies/patterns/pattern-scope'
 import { intersectPorts, singlePort } from '#policies/patterns/port-sets'
 import { portsAtServer } from '#policies/patterns/server-ports'
+import { copiesOf } from '#policies/store/copied-decisions'
 import type { Denial } from '#policies/store/decisions'
 import { admittingPoliciesOf } from './find-forbidden-access'
 

@@ -26,7 +26,6 @@ import {
 import type { Cluster } from '#objects/model/cluster'
 import { type ClusterAssessment, createAssessor, reviewedPoliciesOf } from '#policies/assessment/assess-cluster'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
-import { copiedDecisionsAt, copiedInput, copiesOf } from '#policies/assessment/copied-decisions'
 import { closedToday, enforcedToday, enforcementOfNamespace } from '#policies/assessment/denied-today'
 import type { PolicyPast } from '#policies/assessment/find-breaches'
 import { describeBreaches, findNeedPassages, isAcceptedUntil } from '#policies/assessment/find-breaches'
@@ -38,6 +37,7 @@ import { isClusterClosed, openNamespaceItems } from '#policies/items/codes/names
 import { type End, isRecorded, type Need, needTitle } from '#policies/needs/need'
 import { namespacesToStart } from '#policies/review/namespaces-to-start'
 import { type Blocked, describeFailures } from '#policies/standing/blocked'
+import { copiedDecisionsAt, copiedInput, copiesOf } from '#policies/store/copied-decisions'
 import type {
   AppliedConnection,
   AppliedReview,

@@ -3,8 +3,8 @@
 import { escapeControlCharacters } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import type { EndpointConnection } from '#network/policy/evaluate/endpoint'
-import { copiesOf } from '#policies/assessment/copied-decisions'
 import type { IntendedBlock } from '#policies/assessment/find-block'
+import { copiesOf } from '#policies/store/copied-decisions'
 
 /** Without `isEnforced`, the sentence states only the decision. */
 export function wordBlock({ connection, guarantee, reason, place }: IntendedBlock, isEnforced = true): string {

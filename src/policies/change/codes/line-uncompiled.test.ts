@@ -20,7 +20,7 @@ test('a directory that already disagrees keeps its status, with a warning', asyn
   const shop = await closedSource()
   shop.deleteLine(ofShop, 'allow shop/api -> shop/db')
   shop.copyPolicies('base')
-  await shop.allow('shop/mail', 'shop/db:5432')
+  shop.type(ofShop, '# A remark')
   const { code, findings } = await shop.review(...base)
   expect([code, findings.map((one) => one.code)]).toEqual([0, expect.arrayContaining(['review.lines-differ'])])
 })

@@ -7,28 +7,33 @@ import { memoize } from '#base/memoize'
 import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
 import { decisionsAnnotation } from '#objects/model/policy-kinds'
-import { connectsTo, hasEndIn, maxCopyBytes } from '#policies/assessment/copied-decisions'
-import type { Assessed } from '#policies/assessment/namespace-view'
-import { setDenialsOf } from '#policies/decisions/denied-sets'
-import { acceptanceOfSpared, sparedLinesOf } from '#policies/decisions/spared-sets'
-import { patternsWith } from '#policies/decisions/stated-patterns'
+import type { AccessSet } from '#policies/access/access'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { isWithinPattern } from '#policies/patterns/pattern-scope'
 import { defaultDenyLabel, defaultDenyName } from '#policies/reconcile/own-policies'
+import type { PodInventory } from '#policies/record/select-pods'
 import { closedCluster } from '#policies/store/closed-cluster'
+import { connectsTo, hasEndIn, maxCopyBytes } from '#policies/store/copied-decisions'
 import { homeFileOf, parseDecisionsOf } from '#policies/store/decision-store'
-import type { Decision } from '#policies/store/decisions'
+import type { Decision, Decisions, Denial } from '#policies/store/decisions'
 import { printDecision, printGroupLine, printPatternDecision, printWait } from '#policies/store/decisions-text'
 import type { PatternTest } from '#policies/store/exceptions'
 import { asAllowedPattern, exceptionsAmong } from '#policies/store/exceptions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { contextOfStore, isWithinByNames } from '#policies/store/relate-ends'
-import type { NamespaceInput } from '#policies/store/workspace'
+import { acceptanceOfSpared, setDenialsOf, sparedLinesOf } from '#policies/store/spared-lines'
+import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { parseInput, storeOf } from '#policies/store/workspace'
 
 /** The copy must be the same with and without the cluster's workloads. Only the lines of an earlier release need them. */
-type Copying = Pick<Assessed, 'decisions' | 'workspace'> & Partial<Pick<Assessed, 'inventory' | 'unlisted'>>
+type Copying = {
+  readonly decisions: Decisions
+  readonly workspace: Workspace
+  readonly inventory?: PodInventory
+  /** Returns the selectors of a denied set that has no line. */
+  readonly findSet?: (denial: Denial) => AccessSet | undefined
+}
 
 export type Copy = {
   /** The lines that concern a namespace, sorted and without their reasons. It is empty if there is none. */
@@ -42,7 +47,6 @@ export type Copy = {
  * With `hasEveryGuarantee`, it is the copy of 0.11.0, which has each guarantee that includes the namespace.
  */
 export function copyOf(copying: Copying, namespace: string, input: NamespaceInput, hasEveryGuarantee = false): Copy {
-  const { inventory, unlisted } = copying
   const { all, byId, patterns, waits, groups } = copying.decisions
   const ownPatterns = patterns.filter(
     (stated) =>
@@ -76,9 +80,7 @@ export function copyOf(copying: Copying, namespace: string, input: NamespaceInpu
   ]
   const spared = setDenialsOf(copying.decisions)
     .filter((denial) => connectsTo(denial, namespace))
-    .flatMap((denial) =>
-      sparedLinesOf(copying.decisions, denial, inventory && unlisted && { ...copying, inventory, unlisted }),
-    )
+    .flatMap((denial) => sparedLinesOf(copying.decisions, denial, copying.findSet))
     .map((set) => printDecision(acceptanceOfSpared(set)))
   if (guarantees.length + decided.length === 0) return { text: '', omitted: 0 }
   // The ids and the ends of the other lines depend on these.
@@ -124,8 +126,9 @@ function copiedExceptionsTo(
 function isUnexcepted(copying: Copying, stated: StatedPattern): boolean {
   if (stated.verb !== 'allow' || stated.isException) return false
   const context = contextOfStore(storeOf(copying.workspace))
-  return patternsWith(copying, 'deny').some(
+  return copying.decisions.patterns.some(
     (guarantee) =>
+      guarantee.verb === 'deny' &&
       isWithinByNames(context, stated.pattern, guarantee.pattern) &&
       !copiedExceptionsTo(copying, guarantee).includes(stated),
   )
