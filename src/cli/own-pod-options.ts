@@ -53,9 +53,12 @@ export async function confirmCreation(io: Io, { yes }: OwnPodFlags, fields: read
   printFields(io, fields)
   if (yes) return
   if (!io.hasKeyboard?.()) throw badArgument('nothing was created, because no terminal can confirm it; add --yes')
-  io.err('\nCreate them? [y/N] ')
-  if (!/^y(?:es)?$/i.test(await readAnswer(io)))
-    throw badArgument('nothing was created, because the answer was not yes')
+  if (!(await isConfirmed(io, 'Create them?'))) throw badArgument('nothing was created, because the answer was not yes')
+}
+
+export async function isConfirmed(io: Io, question: string): Promise<boolean> {
+  io.err(`\n${question} [y/N] `)
+  return /^y(?:es)?$/i.test(await readAnswer(io))
 }
 
 /** Leaves standard input open, because a command or a review reads it next. */

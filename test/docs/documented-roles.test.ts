@@ -83,6 +83,30 @@ test('the shipped role allows what every command reads', () => {
   expect(readFileSync(file, 'utf8')).toBe(wanted)
 })
 
+test('the role of policy apply reads what the command reads, and writes only policies', () => {
+  const file = 'rbac/portolan-applier.yaml'
+  const kinds = kindsOf(['policy eval'])
+  const policies = kinds.filter(
+    ({ kind, groups }) =>
+      /NetworkPolicy$|CIDRGroup$|NetworkSet$|^Tier$/.test(kind) && !groups.includes('crd.antrea.io'),
+  )
+  const wanted = [
+    '# Lets policy apply read a cluster, and write its network policies. No other command needs it.',
+    'apiVersion: rbac.authorization.k8s.io/v1',
+    'kind: ClusterRole',
+    'metadata: {name: portolan-applier}',
+    'rules:',
+    ...rulesOf(kinds),
+    '  # It adds up the policies that it will create, and compares them with the quotas.',
+    '  - {apiGroups: [""], resources: [resourcequotas], verbs: [list]}',
+    '  # Delete the lines of the kinds that your files do not have.',
+    ...rulesOf(policies).map((rule) => rule.replace('[list]', '[create, update, delete]')),
+    '',
+  ].join('\n')
+  if (process.env.PORTOLAN_UPDATE_CASES === '1') writeFileSync(file, wanted)
+  expect(readFileSync(file, 'utf8')).toBe(wanted)
+})
+
 test('the resource names that commands request match the CRDs', () => {
   const traffic = [...clusterKinds.values()].filter(({ groups }) => groups.includes(trafficGroup))
   expect(traffic.length).toBe(5)

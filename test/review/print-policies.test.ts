@@ -55,8 +55,23 @@ describe('the stream', () => {
     const item = { metadata: { name: 'web', namespace: 'shop' }, spec: { podSelector: { matchLabels: { tls: 'on' } } } }
     const list = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicyList', items: [item] }
     const { out } = await directoryWith({ 'list.json': JSON.stringify(list) }).print()
-    expect(loadAll(out)).toEqual([{ apiVersion: list.apiVersion, kind: 'NetworkPolicy', ...item }])
+    expect(loadAll(out)).toMatchObject([{ apiVersion: list.apiVersion, kind: 'NetworkPolicy', ...item }])
     expect(out).toContain("tls: 'on'")
+  })
+
+  test('has null for a direction without rules, so that kubectl removes the applied ones', async () => {
+    const [{ spec }] = loadAll((await directoryWith(files).print()).out)
+    expect(spec).toMatchObject({ ingress: null, egress: null })
+  })
+
+  test('splits a policy that is too large for the annotation of kubectl, without losing a peer', async () => {
+    const peers = Array.from({ length: 6000 }, (_, at) => `{podSelector: {matchLabels: {app: client-${at}}}}`)
+    const large = policy('web', `${forWeb}\ningress: [{from: [${peers}], ports: [{port: 80}]}]`, 'shop')
+    const { out, err, names } = await directoryWith({ 'a.yaml': large }).print()
+    const rules = loadAll(out).flatMap(({ spec }) => spec.ingress)
+    expect([names, err]).toEqual([['shop/web-part-2', 'shop/web'], expect.stringContaining('in 2 parts')])
+    expect(new Set(rules.flatMap(({ from }) => from.map((peer) => peer.podSelector.matchLabels.app))).size).toBe(6000)
+    expect(rules.map(({ ports }) => ports)).toEqual([[{ port: 80 }], [{ port: 80 }]])
   })
 
   test('gives the namespace of a single -n to a policy that has none', async () => {
@@ -93,13 +108,43 @@ describe('--trial', () => {
   }
   const trial = ['--trial', '7d', '--from', './cluster.yaml']
 
+  const namespacesOf = ({ names }): readonly string[] => names.map((name) => name.split('/')[0])
+
   test('opens only the namespaces that the cluster has not closed', async () => {
     const { print, write } = directoryWith(files)
-    expect((await print(...trial)).names).toEqual(['payments/00-trial', 'shop/00-trial'])
-    expect((await print(...trial, '-n', 'shop')).names).toEqual(['shop/00-trial'])
+    expect(namespacesOf(await print(...trial))).toEqual(['payments', 'shop'])
+    expect(namespacesOf(await print(...trial, '-n', 'shop'))).toEqual(['shop'])
     write('applied.yaml', files['shop.yaml'])
-    expect((await print(...trial, '--from', './applied.yaml')).names).toEqual(['payments/00-trial'])
+    expect(namespacesOf(await print(...trial, '--from', './applied.yaml'))).toEqual(['payments'])
     expect(await print(...trial, '--from', './applied.yaml', '-n', 'shop')).toMatchObject({ code: 2, out: '' })
+  })
+
+  test('opens no pod that a policy protects today, and its command ends only this trial', async () => {
+    const { print, write, run, path } = directoryWith(files)
+    write('applied.yaml', policy('web', forWeb, 'shop'))
+    const { out, err } = await print(...trial, '--from', './applied.yaml', '-n', 'shop')
+    expect(loadAll(out).map(({ spec }) => spec.podSelector)).toEqual([
+      { matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['web'] }] },
+    ])
+    expect(err).toContain(`portolan policy apply ${path('policies')} -n shop --end-trial`)
+    const ofTrial = await run(
+      'policy',
+      'trial',
+      '--namespaces-of',
+      './policies',
+      ...trial.slice(2),
+      '--from',
+      './applied.yaml',
+    )
+    expect(loadAll(ofTrial.out).at(-1).spec).toEqual(loadAll(out)[0].spec)
+  })
+
+  test('policy trial -A opens every closed namespace, and no other', async () => {
+    const { write, run } = directoryWith(files)
+    write('applied.yaml', files['shop.yaml'])
+    const { out, err } = await run('policy', 'trial', '-A', ...trial.slice(2), '--from', './applied.yaml')
+    expect(namesOf(loadAll(out))).toEqual(['shop/00-trial'])
+    expect(err).toContain("kubectl delete networkpolicy -A -l 'portolan.dev/trial in (shop),!portolan.dev/bridge'")
   })
 
   test('can be repeated after a later step has failed', async () => {

@@ -137,7 +137,7 @@ test('no prefix of the printed rollout denies a wanted connection, as it would w
     /enforce now:\n.*dry-run.* && portolan policy print \S+ --trial 1d .* && portolan policy print [^&]* && kubectl delete/,
   )
   const trials = parsePolicies([(await runWords(['policy', 'print', closed, '--trial', '1d', '--from', objects])).out])
-  expect(trials.filter(({ metadata }) => 'portolan.dev/rollout' in metadata.labels)).toHaveLength(28)
+  expect(trials.filter(({ metadata }) => 'portolan.dev/rollout' in metadata.labels)).toHaveLength(2 * 28)
   const files = policiesIn(closed)
   // A policy affects only its own namespace's end. Its second occurrence is its deletion.
   const cutBy = (steps) => {

@@ -3,6 +3,7 @@
 import { badArgument, Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { joinWithLimit, pluralize } from '#base/text'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
 import { kindOfAlias } from '#objects/model/kind-aliases'
 import type { SavedLog } from '#sources/bundle/saved-log'
@@ -51,6 +52,8 @@ export type ObjectSelection = {
   readonly without?: readonly string[]
   /** Files whose objects are added to those of the cluster. */
   readonly beside?: readonly string[]
+  /** Receives each object of the cluster or the files as it was read. */
+  readonly each?: (object: RawObject) => void
 }
 
 export type LoadedObjects = {
@@ -82,6 +85,7 @@ export async function readObjects(io: Io, flags: ObjectFlags, wanted: ObjectSele
       say: (text) => io.err(`${text}\n`),
       ...repository,
       beside: wanted.beside,
+      each: wanted.each,
       findsUnits: true,
       skipsCopies: wanted.skipsCopies === true,
       skipsTemplates: wanted.command === 'check' || wanted.command === 'explain',
@@ -156,6 +160,7 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectSelectio
       includesRest: wanted.includesRest,
       configMapNamespaces:
         wanted.settingsOf !== 'all' && targets?.some(Boolean) ? namespacesOf(targets, chosen.namespace) : undefined,
+      ...(wanted.each && { each: wanted.each }),
       wantsVersion: helpful.includes('ConfigMap/kube-proxy'),
     },
     {

@@ -1,38 +1,31 @@
 /** `portolan policy print`: prints the policies of a directory for `kubectl apply -f -`. */
 
 import { type Command, Option } from 'commander'
-import { badArgument } from '#base/failure'
-import { groupBy } from '#base/group-by'
-import { recordOf } from '#base/json'
-import { escapeControlCharacters, joinWithLimit } from '#base/text'
-import type { Context } from '#diagnosis/context/context'
-import { buildCluster } from '#objects/manifests/build-cluster'
+import { escapeControlCharacters } from '#base/text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
-import { namespaceOf } from '#policies/files/policy-manifest'
-import { labelsAnnotation } from '#policies/reconcile/own-policies'
+import { keyOfObject } from '#policies/files/policy-manifest'
 import { maxTrialDays } from '#policies/trial/trial-marks'
 import type { CommandContext, ExitCode } from '../command'
-import type { ContextFlags } from '../input/read-context'
 import type { Io } from '../io'
 import { addObjectOptions, addRepositoryOptions, asNamespace, repeatableOption } from '../options'
 import { printData } from '../output'
-import { asTrialMs, printTrials } from './policy-trial'
+import type { DirectoryFlags } from './open-printed-directory'
+import { asTrialMs } from './policy-trial'
 
-type PrintFlags = Omit<ContextFlags, 'namespace'> & {
-  readonly namespace?: readonly string[]
+type PrintFlags = DirectoryFlags & {
   readonly first?: boolean
   /** In milliseconds. */
   readonly trial?: number
 }
 
 const steps = `
-kubectl continues after a rejected object, so apply the policies in three steps.
+Prefer policy apply, which also deletes policies, and cuts no call on the way.
+kubectl continues after a rejected object, so it needs three steps.
 
 Examples:
   portolan policy print DIR | kubectl apply --dry-run=server -f - &&
   portolan policy print DIR --first | kubectl apply -f - &&
-  portolan policy print DIR | kubectl apply -f -
-Some policies need a trial instead. policy review prints the steps for yours.`
+  portolan policy print DIR | kubectl apply -f -`
 
 export function addPolicyPrint(policy: Command, { io, end }: CommandContext): void {
   const command = policy
@@ -45,7 +38,7 @@ export function addPolicyPrint(policy: Command, { io, end }: CommandContext): vo
     .addOption(
       new Option(
         '--trial <period>',
-        `Print only a trial, of at most ${maxTrialDays}d, for each namespace that the cluster has not closed yet`,
+        `Print only a trial, of at most ${maxTrialDays}d, that keeps the cluster's present access`,
       )
         .argParser(asTrialMs)
         .conflicts('first'),
@@ -59,72 +52,32 @@ export function addPolicyPrint(policy: Command, { io, end }: CommandContext): vo
 
 async function runPrint(io: Io, directory: string, flags: PrintFlags): Promise<ExitCode> {
   // Import lazily, because the help needs none of them.
-  const [{ openEntryDirectory }, { printedPoliciesOf }, { defaultDeniesAmong }] = await Promise.all([
-    import('#sources/policies/open-entry-directory'),
-    import('#sources/apply/printed-policies'),
-    import('#sources/apply/default-denies'),
+  const [{ openPrintedDirectory, isConsistent, rejectEmpty }, { orderForApply }, kubectl] = await Promise.all([
+    import('./open-printed-directory'),
+    import('#policies/apply/policy-order'),
+    import('#policies/apply/kubectl-form'),
   ])
-  const { namespace = [], first, trial, charts, download, values, ...clusterFlags } = flags
-  const wanted = [...new Set(namespace)]
-  const reading = { charts, download, values, snapshots: flags.from }
-  const entry = await openEntryDirectory(directory, reading, wanted.length === 1 ? wanted[0] : undefined)
-  const { policies, leftOut } = printedPoliciesOf(entry, wanted)
-  if (leftOut.length > 0)
-    io.err(`note: the policies of ${escapeControlCharacters(joinWithLimit(leftOut, 5))} are not printed\n`)
-  rejectEmpty(directory, policies, wanted)
-
-  const { passesCheck } = await import('./check-directory')
-  const checked = { entry, directory, namespaces: wanted, refusal: 'nothing was printed' }
-  if (!(await passesCheck(io, checked, { charts, download, values, ...clusterFlags }))) return 1
-
-  const denies = defaultDeniesAmong(policies)
+  const { first, trial } = flags
+  const opened = await openPrintedDirectory(io, directory, flags)
+  rejectEmpty(opened)
+  if (!(await isConsistent(io, opened, flags, 'nothing was printed'))) return 1
   if (trial !== undefined)
-    return printTrials(io, [], { ...clusterFlags, for: trial, output: 'text' }, (context) =>
-      findTrialNamespaces(context, policies, directory),
-    )
-  const others = policies.filter((policy) => !denies.includes(policy)).sort((a, b) => rankOf(a) - rankOf(b))
+    return (await import('./print-first-trial')).printFirstTrial(io, opened, flags, { periodMs: trial, output: 'text' })
+
+  const { others, denies } = orderForApply(opened.policies)
   // kubectl fails on an empty stream, which would stop the next step.
   if (first && others.length === 0) io.err('note: there are only default denies, so --first prints them\n')
-  io.out((first && others.length > 0 ? others : [...others, ...denies]).map(printPolicy).join(''))
+  const printed = (first && others.length > 0 ? others : [...others, ...denies]).flatMap((policy) => {
+    const parts = kubectl.splitForKubectl(policy)
+    const name = escapeControlCharacters(keyOfObject(policy))
+    if (parts.length > 1)
+      io.err(
+        `note: ${name} is too large for kubectl, so it is printed in ${parts.length} parts; policy apply keeps it whole\n`,
+      )
+    return parts.map(kubectl.withEmptiedDirections)
+  })
+  io.out(printed.map(printPolicy).join(''))
   return 0
-}
-
-/**
- * A rule moves from a workload's policy to that of its new group, and back if the group is removed and its policy emptied.
- * In this order, kubectl adds the rule at its new place before it takes it from the old one.
- */
-function rankOf({ value }: RawObject): number {
-  const { ingress, egress } = recordOf(value.spec)
-  if ([ingress ?? [], egress ?? []].flat().length === 0) return 2
-  return labelsAnnotation in recordOf(recordOf(value.metadata).annotations) ? 0 : 1
-}
-
-/** A cluster-wide policy alone does not show that the name of a namespace is right. */
-function rejectEmpty(directory: string, policies: readonly RawObject[], wanted: readonly string[]): void {
-  const present = new Set(policies.map(namespaceOf))
-  const missing = wanted.filter((namespace) => !present.has(namespace))
-  if (policies.length === 0 && wanted.length === 0)
-    throw badArgument(`${directory} has no network policy; portolan policy review writes them`)
-  if (missing.length > 0 && !present.has(undefined))
-    throw badArgument(`${directory} has no network policy for the namespace ${joinWithLimit(missing, 5)}`)
-}
-
-/** If every open namespace is on trial already, their trials are printed again, so that a failed apply can be repeated. */
-async function findTrialNamespaces(
-  context: Context,
-  policies: readonly RawObject[],
-  directory: string,
-): Promise<readonly string[]> {
-  const { compareDefaultDenies } = await import('./closing-namespaces')
-  const byNamespace = groupBy(policies, namespaceOf)
-  const { closing, onTrial } = compareDefaultDenies(
-    context,
-    [...byNamespace.keys()].filter((namespace) => namespace !== undefined),
-    (namespace) => buildCluster([...(byNamespace.get(namespace) ?? []), ...(byNamespace.get(undefined) ?? [])]).value,
-  )
-  if (closing.length + onTrial.length === 0)
-    throw badArgument(`no trial is needed, because ${directory} closes no namespace that the cluster leaves open`)
-  return closing.length > 0 ? closing : onTrial
 }
 
 /** An item of a List can lack its kind. */

@@ -2,32 +2,30 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { badArgument } from '#base/failure'
-import type { Context } from '#diagnosis/context/context'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { policyFindings } from '#diagnosis/context/policies'
-import type { Cluster } from '#objects/model/cluster'
-import { hasRealPods } from '#objects/model/pod'
 import { addUndeployed } from '#policies/trial/add-undeployed'
-import { planTrials } from '#policies/trial/plan-trials'
-import type { TrialManifest } from '#policies/trial/render-trial'
-import { maxTrialDays, maxTrialMs, rolloutLabel } from '#policies/trial/trial-marks'
+import { closedNamespaces, planTrials } from '#policies/trial/plan-trials'
+import { maxTrialDays, maxTrialMs, printUntil } from '#policies/trial/trial-marks'
 import type { CommandContext, ExitCode } from '../command'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
-import { findCluster, type LoadedObjects, selectsLiveCluster } from '../input/read-inputs-objects'
+import type { LoadedObjects } from '../input/read-inputs-objects'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, addRepositoryOptions, asNamespace, asPeriodMs, asText, repeatableOption } from '../options'
-import { outputOption, printData } from '../output'
+import { outputOption } from '../output'
 import { printFindings } from '../print-findings'
 import { addEngineOptions } from './engine-options'
-import { printRolloutNotes, printTrialInput, printTrialNotes } from './print-trial'
+import { printClusterNotes, printTrialInput, printTrialNotes } from './print-trial'
+import { printManifests, readsCluster, type TrialOutput } from './trial-io'
 
 type TrialFlags = Omit<ContextFlags, 'namespace'> & {
   readonly namespace?: readonly string[]
+  readonly allNamespaces?: true
   readonly namespacesOf?: string
   readonly except?: readonly string[]
   /** In milliseconds. */
   readonly for: number
-  readonly output: 'text' | 'wide' | 'json' | 'yaml'
+  readonly output: TrialOutput
 }
 
 export function addPolicyTrial(policy: Command, { io, end }: CommandContext): void {
@@ -41,10 +39,14 @@ export function addPolicyTrial(policy: Command, { io, end }: CommandContext): vo
       repeatableOption(asNamespace),
     )
     .addOption(
-      new Option(
-        '--namespaces-of <dir>',
-        'Open each namespace that this directory closes, and the cluster does not yet',
-      )
+      new Option('-A, --all-namespaces', 'Open every namespace that a policy closes').conflicts([
+        'namespace',
+        'except',
+        'namespacesOf',
+      ]),
+    )
+    .addOption(
+      new Option('--namespaces-of <dir>', "Keep today's access wherever this directory takes some away")
         .argParser(asText)
         .conflicts(['namespace', 'except']),
     )
@@ -70,24 +72,21 @@ export function addPolicyTrial(policy: Command, { io, end }: CommandContext): vo
 }
 
 async function runTrial(io: Io, workloads: readonly string[], given: TrialFlags): Promise<ExitCode> {
-  const { namespace: named = [], namespacesOf: directory, except = [] } = given
-  if (directory === undefined) {
-    checkSubjects(workloads, named, except)
-    return printTrials(io, workloads, given)
-  }
-  if (workloads.length > 0) throw badArgument('--namespaces-of opens whole namespaces, so it takes no WORKLOAD')
-  const { findClosingNamespaces } = await import('./closing-namespaces')
-  return printTrials(io, [], given, (context) => findClosingNamespaces(context, directory))
+  const { namespace: named = [], allNamespaces, namespacesOf: directory, except = [] } = given
+  if (directory === undefined && !allNamespaces) checkSubjects(workloads, named, except)
+  else if (workloads.length > 0)
+    throw badArgument(`${allNamespaces ? '-A' : '--namespaces-of'} opens whole namespaces, so it takes no WORKLOAD`)
+  if (directory === undefined) return printTrials(io, workloads, given)
+  const [{ openPrintedDirectory }, { printFirstTrial }] = await Promise.all([
+    import('./open-printed-directory'),
+    import('./print-first-trial'),
+  ])
+  const opened = await openPrintedDirectory(io, directory, given)
+  return printFirstTrial(io, opened, given, { periodMs: given.for, output: given.output })
 }
 
-/** With `findRollout`, it prints the trials of the namespaces that this function returns, with one label for all. */
-export async function printTrials(
-  io: Io,
-  workloads: readonly string[],
-  given: TrialFlags,
-  findRollout?: (context: Context) => Promise<readonly string[]> | readonly string[],
-): Promise<ExitCode> {
-  const { namespace: named = [], except = [], output } = given
+async function printTrials(io: Io, workloads: readonly string[], given: TrialFlags): Promise<ExitCode> {
+  const { namespace: named = [], allNamespaces, except = [], output } = given
   const flags = { ...given, namespace: named[0] }
   const objects = await readTrialObjects(io, flags, [...workloads, ...named.map((name) => `${name}/`)])
   const context = await buildQueryContext(io, flags, { objects })
@@ -96,16 +95,20 @@ export async function printTrials(
     policyFindings(context).filter(({ severity }) => severity !== 'info'),
   )
 
-  const namespaces = findRollout === undefined ? named : await findRollout(context)
-  const until = new Date(Date.now() + given.for).toISOString().replace(/\.\d+/, '')
+  const namespaces = allNamespaces ? closedNamespaces(context) : named
+  if (allNamespaces && namespaces.length === 0)
+    throw badArgument('no trial is needed, because no policy closes a namespace')
+  const until = printUntil(Date.now() + given.for)
   const plans = planTrials(context, workloads.length > 0 ? { workloads, except, until } : { namespaces, until })
   if (flags.namespace !== undefined && !plans.some(({ subject }) => subject.namespace === flags.namespace))
     throw badArgument(
       `no WORKLOAD is in namespace ${flags.namespace}; to put that namespace on trial, run a second command`,
     )
-  const items = plans.flatMap(({ manifests }) => (findRollout === undefined ? manifests : manifests.map(markAsRollout)))
-  if (output === 'json' || output === 'yaml') io.out(printData({ apiVersion: 'v1', kind: 'List', items }, output))
-  else io.out(items.map((manifest) => `---\n${printData(manifest, 'yaml')}`).join(''))
+  printManifests(
+    io,
+    plans.flatMap(({ manifests }) => manifests),
+    output,
+  )
 
   const style = terminalStyle(io)
   const gaps = context.gaps.filter((gap) => gapMayHidePolicy(context, gap))
@@ -119,20 +122,14 @@ export async function printTrials(
   }
   io.err(printTrialInput(style, { cluster: objects.live?.context, hasFiles: flags.from !== undefined, gaps }))
   io.err(
-    findRollout === undefined
-      ? plans.map((plan) => printTrialNotes(plan, options)).join('\n')
-      : printRolloutNotes(plans, options),
+    allNamespaces ? printClusterNotes(plans, options) : plans.map((plan) => printTrialNotes(plan, options)).join('\n'),
   )
   return gaps.length > 0 ? 3 : 0
 }
 
-function markAsRollout({ metadata, spec, ...head }: TrialManifest): TrialManifest {
-  return { ...head, metadata: { ...metadata, labels: { ...metadata.labels, [rolloutLabel]: 'true' } }, spec }
-}
-
 function checkSubjects(workloads: readonly string[], namespaces: readonly string[], except: readonly string[]): void {
   if (workloads.length === 0 && namespaces.length === 0)
-    throw badArgument('NAMESPACE/WORKLOAD or -n NAMESPACE is required')
+    throw badArgument('NAMESPACE/WORKLOAD, -n NAMESPACE or -A is required')
   if (workloads.length > 0 && namespaces.length > 1)
     throw badArgument('with a WORKLOAD, -n is its namespace and cannot repeat; write NAMESPACE/WORKLOAD')
   if (workloads.length === 0 && except.length > 0)
@@ -148,16 +145,10 @@ async function readTrialObjects(io: Io, flags: ContextFlags, targets: readonly s
   const { from, charts, download, values, ...clusterFlags } = flags
   if (from === undefined) return readQueryObjects(io, flags, wanted)
   const files = await readQueryObjects(io, { from, charts, download, values }, wanted)
-  const usesCluster =
-    selectsLiveCluster(flags) || (!isExport(files.cluster) && (await findCluster(flags)) !== undefined)
-  if (!usesCluster) return files
+  if (!(await readsCluster(flags, files.cluster))) return files
   const live = await readQueryObjects(io, clusterFlags, wanted)
   const errors = files.findings.filter(({ severity }) => severity === 'error')
   return { ...live, cluster: addUndeployed(live.cluster, files.cluster), findings: [...live.findings, ...errors] }
-}
-
-function isExport({ pods, nodes }: Cluster): boolean {
-  return hasRealPods({ pods }) || [...nodes.values()].some(({ meta }) => !meta.assumed.includes('*'))
 }
 
 export function asTrialMs(text: string): number {

@@ -3,6 +3,7 @@ import type { AddCommand } from '../command'
 
 const subcommands: Readonly<Record<string, () => Promise<AddCommand>>> = {
   review: async () => (await import('./policy-review')).addPolicyReview,
+  apply: async () => (await import('./policy-apply')).addPolicyApply,
   print: async () => (await import('./policy-print')).addPolicyPrint,
   allow: async () => (await import('./policy-lines')).addPolicyAllow,
   block: async () => (await import('./policy-lines')).addPolicyBlock,

@@ -3,12 +3,12 @@
 import { shellCommand } from '#base/shell-command'
 import type { TerminalStyle } from '#base/terminal'
 import { joinWithLimit, pluralize } from '#base/text'
-import { newClientRemedy } from '#diagnosis/context/platform/new-pods'
 import { printSelector } from '#network/policy/selector-text'
 import type { Gap } from '#objects/model/gap'
 import type { TrialPlan, WorkloadAccess } from '#policies/trial/plan-trials'
-import { describeSubject, endRolloutCommand } from '#policies/trial/trial-marks'
+import { bridgeLabel, describeSubject, trialIdOf, trialLabel } from '#policies/trial/trial-marks'
 import { printPort } from '#policies/trial/trial-workloads'
+import { wordJobDelay } from '#policies/words/trial-words'
 import { maxListed, type NoteStyle, printCommand, printField, printList } from './print-notes'
 
 type NoteOptions = NoteStyle & { readonly until: string; readonly except: readonly string[] }
@@ -53,20 +53,12 @@ export function printTrialNotes(plan: TrialPlan, options: NoteOptions): string {
     printField(style, 'Risk', describeRisks(plan)),
     printField(style, 'Overrides', overridden.length === 0 ? [] : [printList(overridden, options)]),
     printField(style, 'Closed', [...denying, ...limits]),
-    printField(style, 'Jobs', describeJobDelay([plan])),
+    printField(style, 'Jobs', wordJobDelay(plan.jobDelay, access !== undefined)),
     printLeftovers(plan, options),
     printField(style, 'Commit', describeCommit(plan, namespaces.size)),
     printField(style, 'End', ['The trial does not end by itself. Delete its file if you commit it, or run:']),
     printCommand(plan.endCommand, options),
   ].join('')
-}
-
-/** The trial of a workload selects its pods by their labels, so the server must still learn of each new one. */
-function describeJobDelay(plans: readonly TrialPlan[]): readonly string[] {
-  const plan = plans.find(({ jobDelay }) => jobDelay !== undefined)
-  if (plan === undefined) return []
-  const limit = plan.access ? 'This trial does not help with that' : 'A trial cannot show that'
-  return [`A job that calls at once can fail, because ${plan.jobDelay}.`, `${limit}, so ${newClientRemedy}.`]
 }
 
 function describeKeptDenials(plans: readonly TrialPlan[]): readonly string[] {
@@ -91,8 +83,8 @@ function describeCommit({ needsOwnCommit }: TrialPlan, namespaceCount: number): 
   ]
 }
 
-/** One note for the trials of all namespaces that a directory closes. */
-export function printRolloutNotes(plans: readonly TrialPlan[], options: NoteOptions): string {
+/** One note for the trials of all closed namespaces. */
+export function printClusterNotes(plans: readonly TrialPlan[], options: NoteOptions): string {
   const { style, until } = options
   const names = joinWithLimit(
     plans.map(({ subject }) => subject.namespace),
@@ -100,6 +92,7 @@ export function printRolloutNotes(plans: readonly TrialPlan[], options: NoteOpti
   )
   const overridden = plans.flatMap((plan) => plan.overridden)
   const denying = [...new Set(plans.flatMap((plan) => plan.stillDenying))]
+  const selector = `${trialLabel} in (${plans.map(({ subject }) => trialIdOf(subject))}),!${bridgeLabel}`
   return [
     printField(style, 'Trial', [
       `${names} until ${until}.`,
@@ -110,9 +103,9 @@ export function printRolloutNotes(plans: readonly TrialPlan[], options: NoteOpti
       ...(denying.length === 0 ? [] : [`The trials cannot override ${printList(denying, options)}.`]),
       ...describeKeptDenials(plans),
     ]),
-    printField(style, 'Jobs', describeJobDelay(plans)),
+    printField(style, 'Jobs', wordJobDelay(plans.find(({ jobDelay }) => jobDelay !== undefined)?.jobDelay)),
     printField(style, 'End', ['The trials do not end by themselves. To end them all, run:']),
-    printCommand(endRolloutCommand, options),
+    printCommand(shellCommand`kubectl delete networkpolicy -A -l ${selector}`, options),
   ].join('')
 }
 

@@ -55,6 +55,8 @@ export type BuildOptions = {
   readonly isLive?: boolean
   /** Gaps found while the objects were read. */
   readonly gaps?: readonly Gap[]
+  /** Receives each object before it is parsed. */
+  readonly each?: ((object: RawObject) => void) | undefined
 }
 
 /** Accepts objects one at a time, so that their source text can be released. */
@@ -76,7 +78,10 @@ export function buildCluster(objects: readonly RawObject[], options: BuildOption
 export function createClusterBuilder(options: BuildOptions = {}): ClusterBuilder {
   const draft = createClusterDraft()
   return {
-    add: (object) => addObject(object, draft),
+    add(object) {
+      options.each?.(object)
+      addObject(object, draft)
+    },
     mark: () => checkpointDraft(draft),
     missingConfigMaps: () => missingConfigMaps(draft),
     build(gaps = options.gaps ?? []) {

@@ -18,7 +18,10 @@ export const isolationMark = 'portolan.dev/isolate'
 export type ClusterWidePolicy = TierPolicy | CiliumPolicy
 
 /** Only a cluster-wide policy counts, because any team can mark a policy of its own namespace. */
-export function enforcedPatternOf({ namespace, annotations }: Meta): string | undefined {
+export function enforcedPatternOf({
+  namespace,
+  annotations,
+}: Pick<Meta, 'namespace' | 'annotations'>): string | undefined {
   return namespace === '' ? annotations[guaranteeMark] : undefined
 }
 

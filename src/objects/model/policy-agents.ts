@@ -74,6 +74,8 @@ export type PolicyAgentRow = {
   readonly deviations?: PolicyDeviations
   /** The agent refuses allowed calls for a moment if a rule changes its position in its policy. The value is the evidence. */
   readonly namesSetsByPosition?: string
+  /** In these releases, deleting a policy drops all egress of a pod whose remaining policies cover only ingress. */
+  readonly dropsEgressOnDeletion?: Readonly<Record<'since' | 'fixedIn', readonly [number, number, number]>>
   /** The mode that closes a new pod. It is on if `agent` has the flag with this value. */
   readonly mode?: {
     readonly agent: NetworkComponent
@@ -209,6 +211,8 @@ export const policyAgents: readonly PolicyAgentRow[] = [
     // The controller writes the PolicyEndpoints, from which the agent takes its rules.
     onSetting: { configMap: 'amazon-vpc-cni', key: 'enable-network-policy-controller' },
     newPod: 'allowed',
+    // cleanupPod in aws-network-policy-agent, and its issue 591
+    dropsEgressOnDeletion: { since: [1, 3, 0], fixedIn: [1, 4, 1] },
     deviations: {
       seesClusterIps: 'pkg/resolvers/endpoints.go of amazon-network-policy-controller-k8s',
       selectsHostPods: 'pkg/resolvers/endpoints.go of amazon-network-policy-controller-k8s',

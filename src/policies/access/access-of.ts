@@ -262,7 +262,7 @@ function otherEnd(field: object): AccessEnd {
 }
 
 /** Cilium has the labels of a pod and of its namespace in one selector. One that tests no namespace means the policy's own. */
-function endOfCiliumSelector(selector: LabelSelector, namespace: string): AccessEnd {
+export function endOfCiliumSelector(selector: LabelSelector, namespace: string): AccessEnd {
   const plain = withKeys(selector, (key) => key.replace(/^(?:k8s|any):/, ''))
   const keys = [...Object.keys(plain.matchLabels), ...plain.matchExpressions.map(({ key }) => key)]
   if (keys.some((key) => key.includes(':'))) return otherEnd(selector)

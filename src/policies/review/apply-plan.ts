@@ -1,5 +1,6 @@
 /** How the reviewed files get into the cluster. A front end that knows their paths fills this in. */
 
+import type { ShiftedRules } from '#policies/apply/shifted-rules'
 import type { LeftOutPolicy } from '#policies/files/deployed-state'
 
 /** The manifest of an object that would deploy a directory. It belongs in `file`, which `kustomization` must list. */
@@ -10,14 +11,6 @@ export type DeployerDraft = {
   readonly kustomization?: string
   /** A setting that would stop the draft from working, such as `sourceRepos` of `AppProject team`. */
   readonly obstacle?: { readonly setting: string; readonly owner: string }
-}
-
-/** The applied policies in which a rule changes its position, under a plugin that refuses calls meanwhile. */
-export type ShiftedRules = {
-  readonly plugin: string
-  readonly policies: readonly string[]
-  /** Set if the input has no applied policy, and the earlier files stand for them. */
-  readonly isAssumed: boolean
 }
 
 /** `unapplied` is null without the cluster's objects. `by` deploys the files from Git, and `apply` is for the rest. */

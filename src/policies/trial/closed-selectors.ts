@@ -69,7 +69,7 @@ function closedBy(index: PolicyIndex, pod: Pod, direction: Direction): ClosedBy 
   return decideHop(index, direction, { ends, at: { protocol: 'TCP', port: 80 } }) === 'denied' ? 'plugin' : 'nothing'
 }
 
-function unlabeledPod(namespace: string): Pod {
+export function unlabeledPod(namespace: string): Pod {
   return {
     meta: {
       kind: 'Pod',

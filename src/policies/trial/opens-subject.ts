@@ -6,7 +6,7 @@ import type { Cluster } from '#objects/model/cluster'
 import { keyOf, type Meta } from '#objects/model/meta'
 import type { NetworkPolicy, NetworkPolicyRule } from '#objects/model/network-policy'
 import { directions } from '#policies/access/access'
-import { printSubject, type TrialSubject } from './trial-marks'
+import { isOfBridge, printSubject, type TrialSubject } from './trial-marks'
 import { selectsAny, workloadsIn } from './trial-workloads'
 
 /** `lasting` is the cluster without the policies of trials. */
@@ -20,6 +20,8 @@ export function opensSubject(
   const own = policies
     .filter((meta) => isHere(meta) && meta.kind === 'NetworkPolicy')
     .flatMap((meta) => cluster.networkPolicies.get(keyOf(meta)) ?? [])
+  // A bridge opens only the pods and the directions that the files would close.
+  if (subject.workload === undefined && policies.some((meta) => isHere(meta) && isOfBridge(meta))) return true
   if (subject.workload === undefined)
     return directions.every((direction) =>
       own.some((policy) => isEmptySelector(policy.podSelector) && rulesOf(policy, direction).some(allowsEverything)),

@@ -19,6 +19,7 @@ import { isFromManifest, type Pod } from '#objects/model/pod'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import { isHeadless, type Service } from '#objects/model/service'
 import { directions } from '#policies/access/access'
+import { editablePoliciesIn, isOfPortolan } from '#policies/access/access-of'
 import { type AffectedPolicies, affectedPolicies } from './affected-policies'
 import { closedSelectors } from './closed-selectors'
 import { findWorkload, namespacesOf, requireNamespace } from './find-subject'
@@ -33,7 +34,7 @@ import {
   type TrialManifest,
 } from './render-trial'
 import { intersect, selectorOfLabels, sharedLabels, widestSelectors } from './selectors'
-import { describeSubject, printEndCommand, type TrialSubject, trialIdOf } from './trial-marks'
+import { describeSubject, isOfBridge, printEndCommand, type TrialSubject, trialIdOf } from './trial-marks'
 import {
   portsOf,
   selectsAny,
@@ -100,17 +101,35 @@ export function planTrials(given: Context, request: TrialRequest): readonly Tria
   return drafts.map((draft) => {
     const id = trialIdOf(draft.subject)
     const printed = draft.manifests.map(({ kind, metadata }) => ({ kind, ...metadata }))
-    const leftovers = (trialPoliciesOf(given.cluster).get(id) ?? []).filter(
-      (meta) => !printed.some((one) => one.kind === meta.kind && keyOf(one) === keyOf(meta)),
+    const earlier = trialPoliciesOf(given.cluster).get(id) ?? []
+    const leftovers = earlier.filter(
+      (meta) => !isOfBridge(meta) && !printed.some((one) => one.kind === meta.kind && keyOf(one) === keyOf(meta)),
     )
     return {
       ...draft,
       leftovers,
-      jobDelay: hasJob(context.cluster, draft.subject) ? delayOfNewClients(context)?.text : undefined,
+      jobDelay: jobDelayIn(context, [draft.subject]),
       needsOwnCommit: policySupportOf(context).hasCiliumPolicies,
-      endCommand: printEndCommand(id, [...printed, ...leftovers]),
+      endCommand: printEndCommand(id, [...printed, ...leftovers], earlier.some(isOfBridge)),
     }
   })
+}
+
+export function jobDelayIn(context: Context, subjects: readonly TrialSubject[]): TrialPlan['jobDelay'] {
+  return subjects.some((subject) => hasJob(context.cluster, subject)) ? delayOfNewClients(context)?.text : undefined
+}
+
+/** The namespaces in which a policy isolates some pods. Those of the platform count only if Portolan has closed them. */
+export function closedNamespaces(given: Context): readonly string[] {
+  const context = { ...given, cluster: withoutTrials(given.cluster) }
+  const { cluster } = context
+  const { base } = preparedPoliciesOf(context)
+  return namespacesOf(cluster).filter(
+    (name) =>
+      cluster.namespaces.get(name)?.meta.deletionTimestamp === undefined &&
+      (!isPlatformNamespace(name) || editablePoliciesIn(cluster, name).some(({ meta }) => isOfPortolan(meta))) &&
+      directions.some((direction) => closedSelectors(base, name, direction).length > 0),
+  )
 }
 
 function hasJob({ workloads }: Cluster, { namespace, workload }: TrialSubject): boolean {
@@ -179,7 +198,7 @@ function draftWorkload(context: Context, workload: TrialWorkload, { except = [],
   }
 }
 
-function exceptedIn(context: Context, namespace: string): Excepted | undefined {
+export function exceptedIn(context: Context, namespace: string): Excepted | undefined {
   if (!pluginViewOf(context).sharesExcepts) return undefined
   const blocks = findSharedExcepts(preparedPoliciesOf(context).base).filter(
     ({ policy }) => policy.source.object.namespace === namespace,

@@ -121,7 +121,7 @@ function renderRules(trial: WorkloadTrial, { end, direction }: Opening): readonl
   return [{ to: [{ namespaceSelector: {} }, ...blocks] }]
 }
 
-function ruleForRanges(key: 'from' | 'to', ranges: readonly Prefix[] = []): readonly object[] {
+export function ruleForRanges(key: 'from' | 'to', ranges: readonly Prefix[] = []): readonly object[] {
   return ranges.length === 0 ? [] : [{ [key]: blocksOf(ranges) }]
 }
 

@@ -1,6 +1,8 @@
 /** The label and the annotations that make a policy part of a trial. */
 import { sha256Hex } from '#base/hash'
 import { shellCommand } from '#base/shell-command'
+import { printInstant } from '#flows/instant'
+import type { Labels } from '#objects/model/meta'
 
 export const trialLabel = 'portolan.dev/trial'
 export const untilAnnotation = 'portolan.dev/until'
@@ -13,8 +15,20 @@ export const portsAnnotation = 'portolan.dev/trial-ports'
 export const rolloutLabel = 'portolan.dev/rollout'
 export const endRolloutCommand = `kubectl delete networkpolicy -A -l ${rolloutLabel}`
 
+/** Marks a temporary policy of `policy apply`, which keeps today's access. With a date, it is part of a trial. */
+export const bridgeLabel = 'portolan.dev/bridge'
+
+export function isOfBridge({ labels }: { readonly labels: Labels }): boolean {
+  return bridgeLabel in labels
+}
+
 export const maxTrialDays = 90
 export const maxTrialMs = maxTrialDays * 86_400_000
+
+/** The value of `untilAnnotation`. */
+export function printUntil(timeMs: number): string {
+  return printInstant(Math.floor(timeMs / 1000) * 1_000_000)
+}
 
 export type WorkloadName = { readonly kind: string; readonly name: string }
 
@@ -42,14 +56,18 @@ export function trialIdOf(subject: TrialSubject): string {
   return `${id.slice(0, 54).replace(/[.-]+$/, '')}-${sha256Hex(id, 8).toLowerCase()}`
 }
 
-/** A trial in one namespace can be ended by a user who has no access to the others. */
+/**
+ * A trial in one namespace can be ended by a user who has no access to the others.
+ * The first trial of a namespace has the same id as a later one, and stays if `sparesBridge`.
+ */
 export function printEndCommand(
   id: string,
   policies: readonly { readonly kind: string; readonly namespace: string }[],
+  sparesBridge = false,
 ): string {
   const kinds = [...new Set(policies.map(({ kind }) => kind.toLowerCase()))].sort().join()
   const [namespace, ...others] = new Set(policies.map((policy) => policy.namespace))
-  const selector = `${trialLabel}=${id}`
+  const selector = `${trialLabel}=${id}${sparesBridge ? `,!${bridgeLabel}` : ''}`
   return namespace && others.length === 0
     ? shellCommand`kubectl delete ${kinds} -n ${namespace} -l ${selector}`
     : shellCommand`kubectl delete ${kinds} -A -l ${selector}`

@@ -12,7 +12,7 @@ import type { LabelSelector } from '#objects/model/selector'
 import { directions } from '#policies/access/access'
 import { closedCidrs, nodeEntities } from './render-trial'
 import { isWithin, namespaceNameLabel, selectorOfLabels } from './selectors'
-import { portsAnnotation, printSubject, type TrialSubject } from './trial-marks'
+import { isOfBridge, portsAnnotation, printSubject, type TrialSubject } from './trial-marks'
 import { portsOf, printPort, type TrialWorkload, workloadsIn, workloadsMatching } from './trial-workloads'
 
 /** `other-form` is a kind of policy, or a Cilium rule, that no trial has. */
@@ -37,6 +37,9 @@ export function widerPolicies(
   policies: readonly Meta[],
 ): readonly WiderPolicy[] {
   return policies.flatMap((policy) => {
+    // A bridge copies policies of any kind. In its namespace, it can allow no more than the trial of that namespace.
+    if (isOfBridge(policy) && subject?.workload === undefined && policy.namespace === (subject?.namespace ?? ''))
+      return []
     const excess = subject === undefined ? 'no-subject' : excessOfPolicy(cluster, subject, policy)
     return excess === undefined ? [] : [{ policy, excess }]
   })

@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
+import { newClientRemedy } from '#diagnosis/context/platform/new-pods'
 import type { TrialReport } from '#policies/review/describe-trial'
 import { endRolloutCommand } from '#policies/trial/trial-marks'
 import type { Block } from './layout'
@@ -50,4 +51,11 @@ function layOutTrial(trial: TrialReport): Block {
     intro: [start, ...sentences, when, ending].join(' '),
     commands: [endCommand],
   }
+}
+
+/** The trial of a workload selects its pods by their labels, so the server must still learn of each new one. */
+export function wordJobDelay(jobDelay: string | undefined, isOfWorkload = false): readonly string[] {
+  if (jobDelay === undefined) return []
+  const limit = isOfWorkload ? 'This trial does not help with that' : 'A trial cannot show that'
+  return [`A job that calls at once can fail, because ${jobDelay}.`, `${limit}, so ${newClientRemedy}.`]
 }

@@ -3,6 +3,8 @@
 import { shellCommand } from '#base/shell-command'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
+import { defaultDeniesAmong, hasDefaultDenyLabel } from '#policies/apply/default-denies'
+import { findShiftedRules } from '#policies/apply/shifted-rules'
 import { policiesByName } from '#policies/files/deployed-state'
 import { ownerMarkOf } from '#policies/files/policy-fate'
 import { enforcesGuarantee, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
@@ -16,9 +18,7 @@ import type { Piece } from '../policies/trace-policies'
 import { isWithin } from '../repository/boundary'
 import { gitOpsTargetsOf } from '../repository/targets'
 import { applyCommands, type CommandSetting, type ManualApply } from './apply-commands'
-import { defaultDeniesAmong, hasDefaultDenyLabel } from './default-denies'
 import { printSourcesOf } from './print-sources'
-import { findShiftedRules } from './shifted-rules'
 import { type ApplyFlags, clusterOptions } from './trial-commands'
 
 type Reviewed = Pick<NamespaceReport, 'namespace' | 'unapplied' | 'leftOut' | 'rollout'>

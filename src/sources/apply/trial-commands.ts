@@ -20,6 +20,18 @@ export function clusterOptions({ kubeconfig, context }: ApplyFlags, contextFlag 
   return option('--kubeconfig', kubeconfig) + option(contextFlag, context)
 }
 
+/** Without `namespaces`, the command applies the whole directory. */
+export function applyCommand(directory: string, namespaces: readonly string[], flags: ApplyFlags): string {
+  const { charts, download } = flags
+  return [
+    shellCommand`portolan policy apply ${directory}`,
+    ...[...new Set(namespaces)].sort().map((namespace) => ` -n ${namespace}`),
+    charts === undefined ? '' : shellCommand` --charts ${charts}`,
+    download ? ' --download' : '',
+    clusterOptions(flags),
+  ].join('')
+}
+
 export type TrialCommands = { readonly start: (period: string) => string; readonly end: string }
 
 function trialCommands(subjects: string, selection: string, flags: ApplyFlags): TrialCommands {

@@ -25,6 +25,8 @@ export type ClusterClient = {
   readonly apply: (path: string, object: object, fieldManager: string) => Promise<RawRecord>
   /** Deletes the object and, in the background, what it owns. An absent object is no error. */
   readonly remove: (path: string) => Promise<void>
+  /** Like `remove`, with the API's DeleteOptions, such as a precondition. */
+  readonly removeWith: (path: string, options: object) => Promise<void>
   /** One watch request. Resolves when the server ends it. Most callers want `startInformer`. */
   readonly watch: (path: string, stream: WatchStream) => Promise<void>
   /** This signal is aborted when `close` is called. */
@@ -93,13 +95,9 @@ export function clientOfSession(login: ClusterSession, namespace = 'default'): C
     patch: write('PATCH', 'application/merge-patch+json'),
     apply: (path, object, fieldManager) =>
       apply(`${path}?${new URLSearchParams({ fieldManager, force: 'true' })}`, object),
-    async remove(path) {
-      await send({ method: 'DELETE', path: `${path}?propagationPolicy=Background` }, writeLimits).catch(
-        (error: unknown) => {
-          if (httpStatusOf(error) !== 404) throw error
-        },
-      )
-    },
+    remove: (path) =>
+      unlessAbsent(send({ method: 'DELETE', path: `${path}?propagationPolicy=Background` }, writeLimits)),
+    removeWith: (path, options) => unlessAbsent(write('DELETE', 'application/json')(path, options)),
     async watch(path, stream) {
       const { signal } = stream
       await send({ method: 'GET', path, signal, stream: (body) => readEvents(body, stream) }, watchLimits)
@@ -107,6 +105,12 @@ export function clientOfSession(login: ClusterSession, namespace = 'default'): C
     signal: login.signal,
     close: login.close,
   }
+}
+
+async function unlessAbsent(deletion: Promise<unknown>): Promise<void> {
+  await deletion.catch((error: unknown) => {
+    if (httpStatusOf(error) !== 404) throw error
+  })
 }
 
 /** The HTTP status behind a failed request. Undefined for a network error. */

@@ -170,7 +170,7 @@ function ask(login: ClusterSession, request: ApiRequest, { authorised, limits }:
       headers: {
         ...headers,
         Accept: 'application/json',
-        ...(body !== undefined && { 'Content-Type': body.type }),
+        ...(body !== undefined && { 'Content-Type': body.type, 'Content-Length': Buffer.byteLength(body.text) }),
         ...(!isUnpacked && stream === undefined && { 'Accept-Encoding': 'gzip' }),
         ...(stream !== undefined && { Connection: 'close' }),
         'User-Agent': 'portolan',

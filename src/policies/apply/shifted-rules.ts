@@ -5,8 +5,15 @@ import { sortedJson } from '#base/json'
 import { policyAgentOf } from '#diagnosis/context/platform/deviations'
 import type { Cluster } from '#objects/model/cluster'
 import { refOf } from '#objects/model/meta'
-import type { NetworkPolicyRule } from '#objects/model/network-policy'
-import type { ShiftedRules } from '#policies/review/apply-plan'
+import type { NetworkPolicy, NetworkPolicyRule } from '#objects/model/network-policy'
+
+/** The applied policies in which a rule changes its position, under a plugin that refuses calls meanwhile. */
+export type ShiftedRules = {
+  readonly plugin: string
+  readonly policies: readonly string[]
+  /** Set if the input has no applied policy, and the earlier files stand for them. */
+  readonly isAssumed: boolean
+}
 
 /** The policies of the files, before and after the review's edits. */
 type Files = Readonly<Record<'before' | 'after', Cluster>>
@@ -19,10 +26,16 @@ export function findShiftedRules(cluster: Cluster, files: Files, namespace: stri
   const policies = [...files.after.networkPolicies].flatMap(([key, written]) => {
     const applied = (isAssumed ? files.before : cluster).networkPolicies.get(key)
     if (applied === undefined || written.meta.namespace !== namespace) return []
-    const isShifted = movesRule(applied.ingress, written.ingress) || movesRule(applied.egress, written.egress)
-    return isShifted ? printRef(refOf(written.meta)) : []
+    return shiftsRules(cluster, applied, written) ? printRef(refOf(written.meta)) : []
   })
   return policies.length === 0 ? undefined : { plugin: agent.title, policies, isAssumed }
+}
+
+export function shiftsRules(cluster: Cluster, applied: NetworkPolicy, written: NetworkPolicy): boolean {
+  return (
+    policyAgentOf(cluster)?.namesSetsByPosition !== undefined &&
+    (movesRule(applied.ingress, written.ingress) || movesRule(applied.egress, written.egress))
+  )
 }
 
 /** Whether a peer that stays allowed leaves the set at its rule's position. A rule without peers has no set. */

@@ -4,22 +4,29 @@ import { printRef } from '#base/finding'
 import { recordOf } from '#base/json'
 import { createContext } from '#diagnosis/context/context'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
-import { emptyDirectory, indexDirectory } from '#flows/directory'
-import { resolvedPod } from '#network/policy/audit/flow-endpoints'
+import { classOf } from '#network/policy/evaluate/classify'
+import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { Cluster } from '#objects/model/cluster'
 import { directions } from '#policies/access/access'
-import { podWithoutLabels } from '#policies/assessment/namespace-view'
-import { isolatingPolicies } from '#policies/change/isolation'
 import { enforcesGuarantee, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/reconcile/own-policies'
+import { unlabeledPod } from '#policies/trial/closed-selectors'
 
-export function defaultDeniesAmong(policies: readonly RawObject[]): readonly RawObject[] {
-  const { base } = preparedPoliciesOf(createContext({ cluster: buildCluster(policies).value }))
+/** `cluster` has the parsed form of the policies. */
+export function defaultDeniesAmong(
+  policies: readonly RawObject[],
+  cluster: Cluster = buildCluster(policies).value,
+): readonly RawObject[] {
+  const { base } = preparedPoliciesOf(createContext({ cluster }))
   const namespaces = new Set(policies.map((policy) => namespaceOf(policy) ?? 'default'))
   const isolating = [...namespaces].flatMap((namespace) => {
-    const { endpoint } = resolvedPod(base, indexDirectory(emptyDirectory), podWithoutLabels(namespace))
-    return directions.flatMap((direction) => isolatingPolicies(base, endpoint, direction))
+    const subject = classOf(base, { kind: 'pod', pod: unlabeledPod(namespace) })
+    return directions.flatMap((direction) =>
+      policiesSelecting(base, direction, subject).policies.filter(deniesByDefault),
+    )
   })
   const keys = new Set(isolating.map(({ source }) => printRef(source.object)))
   return policies.filter(
@@ -27,6 +34,11 @@ export function defaultDeniesAmong(policies: readonly RawObject[]): readonly Raw
       !enforcesGuarantee(policy) &&
       (keys.has(keyOfObject(policy)) || hasDefaultDenyLabel(policy) || selectsAll(policy)),
   )
+}
+
+/** A denial of the Baseline tier applies only to the pods that no other policy selects yet. */
+function deniesByDefault({ isolates, tier, rules }: CompiledPolicy): boolean {
+  return isolates || (tier === 'baseline' && rules.some(({ action }) => action === 'deny'))
 }
 
 /** Kustomize can add its labels to the selector of Portolan's default deny. */

@@ -1,0 +1,74 @@
+/** Reads what `policy print` and `policy apply` share: the checked policies of a directory, and those of the cluster. */
+
+import { badArgument } from '#base/failure'
+import { escapeControlCharacters, joinWithLimit } from '#base/text'
+import type { Context } from '#diagnosis/context/context'
+import type { RawObject } from '#objects/manifests/text/raw-object'
+import { type PolicyObject, policyObjectsOf } from '#policies/apply/policy-object'
+import { isNetworkPolicy, namespaceOf } from '#policies/files/policy-manifest'
+import type { OpenedDirectory } from '#sources/apply/directory-policies'
+import { printedPoliciesOf } from '#sources/apply/printed-policies'
+import { openEntryDirectory } from '#sources/policies/open-entry-directory'
+import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
+import type { LoadedObjects } from '../input/read-inputs-objects'
+import type { Io } from '../io'
+import { passesCheck } from './check-directory'
+
+export type DirectoryFlags = Omit<ContextFlags, 'namespace'> & { readonly namespace?: readonly string[] }
+
+export async function openPrintedDirectory(io: Io, directory: string, flags: DirectoryFlags): Promise<OpenedDirectory> {
+  const { namespace = [], charts, download, values, from } = flags
+  const wanted = [...new Set(namespace)]
+  const reading = { charts, download, values, snapshots: from }
+  const entry = await openEntryDirectory(directory, reading, wanted.length === 1 ? wanted[0] : undefined)
+  const { policies, leftOut } = printedPoliciesOf(entry, wanted)
+  if (leftOut.length > 0)
+    io.err(`note: the policies of ${escapeControlCharacters(joinWithLimit(leftOut, 5))} are left out\n`)
+  return { directory, entry, wanted, policies }
+}
+
+/** Returns false after it has printed how the files contradict each other. */
+export function isConsistent(
+  io: Io,
+  { entry, directory, wanted }: OpenedDirectory,
+  { namespace: _namespace, ...flags }: DirectoryFlags,
+  refusal: string,
+): Promise<boolean> {
+  return passesCheck(io, { entry, directory, namespaces: wanted, refusal }, flags)
+}
+
+export type ClusterPolicyObjects = {
+  readonly objects: LoadedObjects
+  readonly context: Context
+  readonly applied: readonly PolicyObject[]
+}
+
+/** A user who cannot list the whole cluster still gets the policies of `namespaces`. */
+export async function readAppliedPolicies(
+  io: Io,
+  { namespace: _namespace, charts: _charts, download: _download, values: _values, ...flags }: DirectoryFlags,
+  namespaces: readonly string[],
+): Promise<ClusterPolicyObjects> {
+  const manifests: RawObject[] = []
+  const objects = await readQueryObjects(io, flags, {
+    command: 'policy eval',
+    targets: namespaces.map((name) => `${name}/`),
+    each: (object) => {
+      if (isNetworkPolicy(object)) manifests.push(object)
+    },
+  })
+  const context = await buildQueryContext(io, flags, { objects })
+  // A list that starts again has its first objects twice, and a later file replaces an object.
+  const latest = new Map(policyObjectsOf(manifests, context.cluster).map((policy) => [policy.key, policy]))
+  return { objects, context, applied: [...latest.values()] }
+}
+
+/** A cluster-wide policy alone does not show that the name of a namespace is right. */
+export function rejectEmpty({ directory, policies, wanted }: OpenedDirectory): void {
+  const present = new Set(policies.map(namespaceOf))
+  const missing = wanted.filter((namespace) => !present.has(namespace))
+  if (policies.length === 0 && wanted.length === 0)
+    throw badArgument(`${directory} has no network policy; portolan policy review writes them`)
+  if (missing.length > 0 && !present.has(undefined))
+    throw badArgument(`${directory} has no network policy for the namespace ${joinWithLimit(missing, 5)}`)
+}

@@ -1,0 +1,164 @@
+/** Compares the applied policies with those of a directory, and decides which of them the directory may touch. */
+
+import { enforcedPatternOf, isolationMark } from '#objects/model/deny-marks'
+import { isOfPortolan } from '#policies/access/access-of'
+import { isOfBridge, rolloutLabel, trialLabel } from '#policies/trial/trial-marks'
+import {
+  deployerOf,
+  haveSameMarks,
+  mergeMarks,
+  type Owner,
+  ownerMark,
+  withLastApplied,
+  withMarks,
+  withOwner,
+} from './ownership'
+import { hasRulesOf, type PolicyObject } from './policy-object'
+
+/** `policy print` splits a policy that is too large for kubectl. Each further part has the name of the whole in this annotation. */
+export const partAnnotation = 'portolan.dev/part-of'
+
+export type DirectoryPolicies = {
+  readonly owner: Owner
+  /** In the order of `policy print`. */
+  readonly files: readonly PolicyObject[]
+  /** By the key of a file's policy: what the repository deploys it with. */
+  readonly deployers: ReadonlyMap<string, string>
+  /** The namespaces of the directory, or those of `-n`. */
+  readonly namespaces: readonly string[]
+  /** Set if `-n` limits the apply to `namespaces`. */
+  readonly isLimited: boolean
+  /** Takes over the policies of another owner, and deletes those that Portolan wrote for none. */
+  readonly adopts: boolean
+}
+
+/** Without `before` it is a creation, and without `after` a deletion. `after` is the body of the write. */
+export type PlannedChange = {
+  readonly key: string
+  readonly before: PolicyObject | undefined
+  readonly after: PolicyObject | undefined
+  /** `marks` are labels and annotations of the file. With `owner`, the cluster has the file already. */
+  readonly differs: 'rules' | 'marks' | 'owner'
+  /** Set if something else writes it. */
+  readonly deployer?: string
+  /** Set if another directory has applied it. */
+  readonly otherOwner?: string
+}
+
+export type Differences = {
+  /** The writes in the order of the files, and then the deletions. */
+  readonly changes: readonly PlannedChange[]
+  /** The policies of this directory's earlier bridge or trial. */
+  readonly bridge: readonly PolicyObject[]
+  /** Portolan wrote them, no directory owns them, and these files lack them. */
+  readonly strays: readonly PolicyObject[]
+  /** The files lack them, and their deployer also deploys some of the files. */
+  readonly prunable: readonly PolicyObject[]
+}
+
+export function compareWithFiles(applied: readonly PolicyObject[], directory: DirectoryPolicies): Differences {
+  const { files } = directory
+  const byKey = new Map(applied.map((policy) => [policy.key, policy]))
+  const deployers = deployersOfFiles(byKey, directory)
+  const written = files.flatMap((file) => changeOf(byKey.get(file.key), file, directory, deployers.get(file.key)) ?? [])
+  const fileKeys = new Set(files.map(({ key }) => key))
+  const scope = { ...directory, fileKeys, activeDeployers: new Set(deployers.values()) }
+  const others = applied
+    .filter(({ key }) => !fileKeys.has(key))
+    .map((policy) => ({ policy, fate: fateOf(policy, scope) }))
+  const withFate = (wanted: AppliedFate): readonly PolicyObject[] =>
+    others.flatMap(({ policy, fate }) => (fate === wanted ? policy : []))
+  const deleted = withFate('deleted').map(
+    (before): PlannedChange => ({ key: before.key, before, after: undefined, differs: 'rules' }),
+  )
+  return {
+    changes: [...written, ...deleted],
+    bridge: withFate('bridge'),
+    strays: withFate('stray'),
+    prunable: withFate('prunable'),
+  }
+}
+
+/** A policy that the cluster lacks will come from the deployer of the other policies in its directory. */
+function deployersOfFiles(
+  applied: ReadonlyMap<string, PolicyObject>,
+  { files, deployers: declared }: DirectoryPolicies,
+): ReadonlyMap<string, string> {
+  const directoryOf = ({ manifest }: PolicyObject): string => manifest.origin.file.replace(/[^/]*$/, '')
+  const deployers = new Map(declared)
+  const byDirectory = new Map<string, string>()
+  for (const file of files) {
+    const present = applied.get(file.key)
+    const deployer = present && deployerOf(present, file)
+    if (deployer === undefined) continue
+    deployers.set(file.key, deployer)
+    byDirectory.set(directoryOf(file), deployer)
+  }
+  for (const file of files.filter(({ key }) => !applied.has(key) && !deployers.has(key))) {
+    const deployer = byDirectory.get(directoryOf(file))
+    if (deployer !== undefined) deployers.set(file.key, deployer)
+  }
+  return deployers
+}
+
+function changeOf(
+  before: PolicyObject | undefined,
+  file: PolicyObject,
+  { owner, adopts }: DirectoryPolicies,
+  deployer: string | undefined,
+): PlannedChange | undefined {
+  const { key } = file
+  const marks = mergeMarks(before, file)
+  const hasRules = before !== undefined && hasRulesOf(before, file)
+  if (deployer !== undefined) {
+    // A deployer adds marks of its own, and can replace some.
+    const hasMarks = Object.entries(file.annotations).every(
+      ([name, value]) => !name.startsWith('portolan.dev/') || before?.annotations[name] === value,
+    )
+    return hasRules && hasMarks
+      ? undefined
+      : { key, before, after: file, differs: hasRules ? 'marks' : 'rules', deployer }
+  }
+  const ownerId = before?.labels[ownerMark]
+  const isSame = hasRules && haveSameMarks(before, marks)
+  if (isSame && ownerId === owner.id) return undefined
+  const isForeign = ownerId !== undefined && ownerId !== owner.id && !adopts
+  return {
+    key,
+    before,
+    after: withMarks(file, withLastApplied(withOwner(marks, owner), file), before),
+    differs: isSame ? 'owner' : hasRules ? 'marks' : 'rules',
+    ...(isForeign && { otherOwner: before?.annotations[ownerMark] ?? ownerId }),
+  }
+}
+
+type AppliedFate = 'stays' | 'deleted' | 'bridge' | 'stray' | 'prunable'
+
+type ApplyScope = DirectoryPolicies & {
+  readonly fileKeys: ReadonlySet<string>
+  readonly activeDeployers: ReadonlySet<string>
+}
+
+/** The fate of an applied policy that the files lack. */
+function fateOf(policy: PolicyObject, scope: ApplyScope): AppliedFate {
+  const { namespace, labels, annotations } = policy
+  const isInDirectory = scope.namespaces.includes(namespace)
+  const ownerId = labels[ownerMark]
+  const isOwn = ownerId === scope.owner.id
+  const deployer = deployerOf(policy)
+  if (deployer !== undefined) return isInDirectory && scope.activeDeployers.has(deployer) ? 'prunable' : 'stays'
+  if (isOfBridge(policy) || rolloutLabel in labels) {
+    // An apply with -n can have copied a cluster-wide policy.
+    if (isOwn) return isInDirectory || !scope.isLimited || namespace === '' ? 'bridge' : 'stays'
+    return isInDirectory && (ownerId === undefined || scope.adopts) ? 'bridge' : 'stays'
+  }
+  if (scope.isLimited && !isInDirectory) return 'stays'
+  if (ownerId !== undefined) return isOwn ? 'deleted' : 'stays'
+  const whole = annotations[partAnnotation]
+  if (whole !== undefined && scope.fileKeys.has(policy.key.replace(/[^/ ]*$/, () => whole))) return 'deleted'
+  if (!isOfPortolan(policy) || trialLabel in labels || isolationMark in labels) return 'stays'
+  const guaranteed = enforcedPatternOf(policy)?.split(' ') ?? []
+  const isConcerned = isInDirectory || guaranteed.some((end) => scope.namespaces.includes(end.split('/')[0] ?? ''))
+  if (!isConcerned) return 'stays'
+  return scope.adopts ? 'deleted' : 'stray'
+}

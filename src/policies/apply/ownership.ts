@@ -1,0 +1,85 @@
+/** The marks that say who applies a policy: a directory through `policy apply`, or a deployer. */
+
+import { sha256Hex } from '#base/hash'
+import { parseJsonOrUndefined, recordOf, recordsIn, sortedJson } from '#base/json'
+import type { Labels } from '#objects/model/meta'
+import { ownerMarkOf } from '#policies/files/policy-fate'
+import type { PolicyObject } from './policy-object'
+
+/** The label has the hash of the owner, and the annotation its text. */
+export const ownerMark = 'portolan.dev/owner'
+
+export const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration'
+
+/** A directory of policies, by its Git remote and its path in the repository, or else by its absolute path. */
+export type Owner = { readonly text: string; readonly id: string }
+
+export type PolicyMarks = Pick<PolicyObject, 'labels' | 'annotations'>
+
+export function ownerNamed(text: string): Owner {
+  return { text, id: sha256Hex(text, 16).toLowerCase() }
+}
+
+export function withOwner({ labels, annotations }: PolicyMarks, { id, text }: Owner): PolicyMarks {
+  return { labels: { ...labels, [ownerMark]: id }, annotations: { ...annotations, [ownerMark]: text } }
+}
+
+const instanceLabel = 'app.kubernetes.io/instance'
+
+/**
+ * Returns the release, Flux Kustomization, Application or controller that has applied a policy.
+ * Argo CD can track by the label of the instance, which proves nothing if the files have set it.
+ */
+export function deployerOf(applied: PolicyObject, file?: PolicyObject): string | undefined {
+  const [controller] = recordsIn(recordOf(applied.manifest.value.metadata).ownerReferences)
+  if (controller !== undefined) return `${controller.kind} ${controller.name}`
+  const { [instanceLabel]: instance, ...others } = applied.labels
+  const isOfFiles = ownerMark in applied.labels || instance === file?.labels[instanceLabel]
+  return ownerMarkOf({ labels: isOfFiles ? others : applied.labels, annotations: applied.annotations })
+}
+
+/** The marks of the file, and those that something else has added to the applied policy. */
+export function mergeMarks(applied: PolicyObject | undefined, file: PolicyMarks): PolicyMarks {
+  const merge = (field: keyof PolicyMarks): Labels => {
+    const others = Object.entries(applied?.[field] ?? {}).filter(
+      ([key]) => !(key in file[field]) && !key.startsWith('portolan.dev/') && key !== lastAppliedAnnotation,
+    )
+    if (others.length === 0) return file[field]
+    const earlier = recordOf(recordOf(parseJsonOrUndefined(applied?.annotations[lastAppliedAnnotation])).metadata)
+    return { ...Object.fromEntries(others.filter(([key]) => !(key in recordOf(earlier[field])))), ...file[field] }
+  }
+  return { labels: merge('labels'), annotations: merge('annotations') }
+}
+
+/** It ignores the owner, and kubectl's copy of the manifest. */
+export function haveSameMarks(first: PolicyMarks, second: PolicyMarks): boolean {
+  const textOf = ({ labels, annotations }: PolicyMarks): string =>
+    sortedJson([labels, annotations], [ownerMark, lastAppliedAnnotation])
+  return textOf(first) === textOf(second)
+}
+
+/** TotalAnnotationSizeLimitB in pkg/api/validation/objectmeta.go of k8s.io/apimachinery. */
+export const maxAnnotationBytes = 262_144
+
+/** kubectl removes only the fields that its copy of the manifest has, so a stale copy would keep a later rule forever. */
+export function withLastApplied(
+  marks: PolicyMarks,
+  { manifest: { apiVersion, kind, value } }: PolicyObject,
+): PolicyMarks {
+  const annotations = { ...marks.annotations, [lastAppliedAnnotation]: JSON.stringify({ apiVersion, kind, ...value }) }
+  return maxBytesOf(Object.entries(annotations).join('')) > maxAnnotationBytes ? marks : { ...marks, annotations }
+}
+
+/** UTF-8 needs at most three bytes for each UTF-16 unit outside ASCII. */
+export function maxBytesOf(text: string): number {
+  return text.length + 2 * (text.match(/[^ -~]/g)?.length ?? 0)
+}
+
+/** Returns the body of a write: the rules of `policy`, with these marks and the other metadata of the object that it replaces. */
+export function withMarks(policy: PolicyObject, marks: PolicyMarks, replaced: PolicyObject = policy): PolicyObject {
+  const { apiVersion, kind, value } = policy.manifest
+  const { managedFields: _managedFields, namespace: _namespace, ...others } = recordOf(replaced.manifest.value.metadata)
+  const { status: _status, ...content } = value
+  const metadata = { ...others, ...(policy.namespace !== '' && { namespace: policy.namespace }), ...marks }
+  return { ...policy, ...marks, manifest: { ...policy.manifest, value: { apiVersion, kind, ...content, metadata } } }
+}

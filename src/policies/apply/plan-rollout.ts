@@ -1,0 +1,79 @@
+/** The plan of `policy apply`: from the applied and the wanted policies to steps of writes, and what they do to the traffic. */
+
+import { memoize } from '#base/memoize'
+import { type Context, createContext, withPolicyEngineOf } from '#diagnosis/context/context'
+import { preparedPoliciesOf } from '#diagnosis/context/policies'
+import type { Cluster } from '#objects/model/cluster'
+import { isOnTrial } from './build-bridge'
+import { type AccessComparison, compareAccess, type PairChange, type PairChanges } from './compare-access'
+import { namedPairsBeyond } from './compare-names'
+import { compareWithFiles, type Differences, type DirectoryPolicies } from './compare-with-files'
+import { type ApplyRefusal, findBridgeRefusals, findRefusals } from './find-refusals'
+import { type PlannedSteps, planSteps, planStepsWithoutBridge, type TrialAction } from './plan-steps'
+import { clusterAfter, type PolicyObject } from './policy-object'
+
+export type RolloutRequest = DirectoryPolicies & {
+  readonly trial: TrialAction
+  /** The namespaces that may lose their default deny. */
+  readonly opened: readonly string[]
+  readonly usesBridge: boolean
+}
+
+export type RolloutPlan = Differences &
+  PlannedSteps & {
+    /** From the cluster as it is to the files. It leaves out a trial that starts or ends, and includes one that stays. */
+    readonly access: AccessComparison
+    readonly refusals: readonly ApplyRefusal[]
+  }
+
+/** `applied` are the policies of the context's cluster. */
+export function planRollout(context: Context, applied: readonly PolicyObject[], request: RolloutRequest): RolloutPlan {
+  const { cluster } = context
+  const { owner, trial, usesBridge, opened } = request
+  const differences = compareWithFiles(applied, request)
+  const { changes, bridge } = differences
+  const planned = (usesBridge ? planSteps : planStepsWithoutBridge)({ ...differences, context, applied, owner, trial })
+
+  const ruleChanges = changes.filter(({ differs }) => differs === 'rules')
+  const isKept = (policy: PolicyObject): boolean => trial.kind === 'keep' && isOnTrial(policy)
+  const going = [...ruleChanges.flatMap(({ before }) => before ?? []), ...bridge.filter((policy) => !isKept(policy))]
+  const addedToTrial = planned.steps.flatMap(({ writes }) =>
+    writes.flatMap(({ verb, policy }) => (verb === 'create' && isKept(policy) ? policy : [])),
+  )
+  const coming = [...ruleChanges.flatMap(({ after }) => after ?? []), ...addedToTrial]
+  const changed = new Set([...going, ...coming].map(({ key }) => key))
+  const lasting = [...applied.filter(({ key }) => !changed.has(key)), ...coming]
+  const after = clusterAfter(cluster, going, coming)
+  const contextAfter = memoize((state: Cluster) => createContext({ cluster: state }, context.options))
+  // The first policy of Cilium or Calico can reveal the cluster's engine, and deleting the last one does not change it.
+  const indexOf = memoize((state: Cluster) => {
+    const engine = withPolicyEngineOf(context, contextAfter(after))
+    return preparedPoliciesOf({ ...engine, cluster: state }).base
+  })
+  const compared = changed.size === 0 ? sameAccess : compareAccess(cluster, [indexOf(cluster), indexOf(after)], changed)
+  const access = {
+    ...compared,
+    opens: withPairs(compared.opens, namedPairsBeyond(cluster, coming, applied)),
+    closes: withPairs(compared.closes, namedPairsBeyond(cluster, going, lasting)),
+  }
+  const setting = {
+    context,
+    directory: request,
+    changes,
+    steps: planned.steps,
+    access,
+    lasting,
+    after,
+    indexOf,
+    opened,
+  }
+  const refusals = [...findRefusals(setting), ...(usesBridge ? findBridgeRefusals(setting) : [])]
+  return { ...differences, ...planned, access, refusals }
+}
+
+function withPairs({ count, listed }: PairChanges, further: readonly PairChange[]): PairChanges {
+  return { count: count + further.length, listed: [...further, ...listed] }
+}
+
+const noPairs = { count: 0, listed: [] }
+const sameAccess: AccessComparison = { opens: noPairs, closes: noPairs, crossed: [], closingNamespaces: [] }

@@ -1,0 +1,187 @@
+/** The plan of `policy apply` in sentences, and the way forward from each refusal. */
+
+import { groupBy } from '#base/group-by'
+import { shellCommand } from '#base/shell-command'
+import { joinWithLimit } from '#base/text'
+import { allConnectionsLabel } from '#network/policy/connection-text'
+import type { PairChange, PairChanges } from '#policies/apply/compare-access'
+import type { ApplyRefusal } from '#policies/apply/find-refusals'
+import type { OpenTrial } from '#policies/apply/list-open-trials'
+import type { ReportedChange, RolloutReport } from '#policies/apply/rollout-report'
+import { type Block, field } from './layout'
+import { counted, dayOf } from './phrases'
+import { wordJobDelay } from './trial-words'
+
+export type RolloutLayout = {
+  readonly cluster: string
+  /** Returns this command with other flags. Without `namespaces`, it keeps those of `-n`. */
+  readonly commandWith: (flags: string, namespaces?: readonly string[]) => string
+  /** The options that name the cluster to kubectl. */
+  readonly clusterFlags: string
+  readonly isWide: boolean
+}
+
+const maxListed = 5
+
+export function layOutRollout(report: RolloutReport, layout: RolloutLayout): readonly Block[] {
+  const { changes, trial, opens, closes } = report
+  const own = changes.filter(({ deployer }) => deployer === undefined)
+  const listOf = (
+    label: string,
+    action: ReportedChange['action'],
+    orElse: readonly string[] = [],
+  ): readonly Block[] => {
+    const names = own.flatMap((change) => (change.action === action ? change.policy : []))
+    return field(label, names.length === 0 ? orElse : [listPolicies(names, layout)])
+  }
+  const hasEffect = changes.length + report.steps.length > 0
+  const closing = wordPairs(closes, layout)
+  const isDeferred = trial.kind === 'start' && closes.count > 0
+  return [
+    ...report.trials.flatMap((open) => (open.kind === 'own' ? layOutOwnTrial(open, report, layout) : [])),
+    ...field('Cluster', [layout.cluster]),
+    ...field('Opens', hasEffect ? wordPairs(opens, layout) : []),
+    ...field(
+      'Closes',
+      hasEffect ? [...(isDeferred ? ['nothing during the trial, and at its end:'] : []), ...closing] : [],
+    ),
+    ...listOf('Create', 'create'),
+    ...listOf('Update', 'update'),
+    ...listOf('Adopt', 'adopt'),
+    ...listOf('Delete', 'delete', hasEffect ? ['nothing'] : []),
+    ...field('Deployed', wordDeployed(changes, layout)),
+    ...field('Bridge', wordBridge(report)),
+    ...field('Jobs', wordJobDelay(report.jobDelay ?? undefined)),
+    ...layOutStrays(report, layout),
+    ...report.trials.flatMap((open) => layOutOtherTrial(open, layout)),
+  ]
+}
+
+function listPolicies(keys: readonly string[], { isWide }: RolloutLayout): string {
+  const names = keys.map((key) => key.replace(/^NetworkPolicy /, ''))
+  return joinWithLimit(names, isWide ? names.length : maxListed)
+}
+
+function wordPairs({ count, listed }: PairChanges, { isWide }: RolloutLayout): readonly string[] {
+  const shown = isWide ? listed : listed.slice(0, maxListed)
+  const rest = count - shown.length
+  const more = `and ${counted(rest, 'more pair')}${isWide ? '' : ' (-o wide lists them)'}`
+  return count === 0 ? ['nothing'] : [...shown.map(wordPair), ...(rest > 0 ? [more] : [])]
+}
+
+function wordPair({ client, server, ports }: PairChange): string {
+  return `${client} → ${server}${ports === allConnectionsLabel ? '' : ` (${ports})`}`
+}
+
+function wordDeployed(changes: readonly ReportedChange[], layout: RolloutLayout): readonly string[] {
+  return [...groupBy(changes, ({ deployer }) => deployer)].flatMap(([deployer, same]) => {
+    const names = listPolicies(
+      same.map(({ policy }) => policy),
+      layout,
+    )
+    return deployer === undefined ? [] : `${deployer} has not deployed the present version of ${names}.`
+  })
+}
+
+function wordBridge({ bridge: { created, leftOver }, trial, inexactNamespaces }: RolloutReport): readonly string[] {
+  const period = trial.kind === 'start' ? `until you end the trial, which is due on ${dayOf(trial.until)}` : 'meanwhile'
+  return [
+    created > 0 && `${counted(created, 'temporary policy keeps', 'temporary policies keep')} today's access ${period}.`,
+    leftOver > 0 &&
+      `An earlier run has left ${counted(leftOver, 'temporary policy', 'temporary policies')}. This one finishes its work.`,
+    inexactNamespaces.length > 0 &&
+      `In ${joinWithLimit(inexactNamespaces, 3)}, it covers the present workloads. A later pod with other labels can get the new policies at once.`,
+  ].filter((sentence) => sentence !== false)
+}
+
+function wordTrial({ subjects, until, isOverdue }: OpenTrial): string {
+  const date = until === null ? 'without a date' : `${isOverdue ? 'overdue since' : 'until'} ${dayOf(until)}`
+  return `${joinWithLimit(subjects, maxListed)}, ${date}.`
+}
+
+function layOutOwnTrial(open: OpenTrial, { trial }: RolloutReport, { commandWith }: RolloutLayout): readonly Block[] {
+  if (trial.kind !== 'keep')
+    return field('On trial', [
+      `${wordTrial(open)} ${trial.kind === 'start' ? `This renews it until ${dayOf(trial.until)}.` : 'This ends it.'}`,
+    ])
+  const intro = `${wordTrial(open)} The trial stays, so what it allows is not blocked yet. To end it:`
+  return [{ kind: 'commands', label: 'On trial', intro, commands: [commandWith('--end-trial')] }]
+}
+
+function layOutOtherTrial(open: OpenTrial, { clusterFlags }: RolloutLayout): readonly Block[] {
+  if (open.kind === 'own') return []
+  if (open.kind === 'other-directory')
+    return field('On trial', [`${wordTrial(open)} It belongs to ${open.owner}, and stays.`])
+  const intro = `${wordTrial(open)} This separate trial stays. To end it:`
+  return [{ kind: 'commands', label: 'On trial', intro, commands: [open.endCommand + clusterFlags] }]
+}
+
+function layOutStrays({ strays }: RolloutReport, layout: RolloutLayout): readonly Block[] {
+  if (strays.length === 0) return []
+  const intro = `Portolan wrote ${listPolicies(strays, layout)}, which the files lack and no directory owns. Unless another directory has the same, delete what is left:`
+  return [{ kind: 'commands', label: 'Left', intro, commands: [layout.commandWith('--adopt')] }]
+}
+
+/** The refusal of files that something else must deploy. */
+export function layOutDeployedFiles({ trial }: RolloutReport, { commandWith }: RolloutLayout): readonly Block[] {
+  if (trial.kind === 'end')
+    return field('Cause', ['The trial must stay until the cluster has the files. Merge or upgrade first.'])
+  const intro =
+    "Something else deploys these files, so merge them or upgrade the release. To keep today's access meanwhile, first run:"
+  return [{ kind: 'commands', label: 'Cause', intro, commands: [commandWith('--trial 1d')] }]
+}
+
+export function layOutRefusal(refusal: ApplyRefusal, layout: RolloutLayout): readonly Block[] {
+  const { commandWith } = layout
+  const withCommands = (intro: string, ...commands: readonly string[]): readonly Block[] => [
+    { kind: 'commands', label: 'Cause', intro, commands },
+  ]
+  const withoutBridge = (cause: string): readonly Block[] =>
+    withCommands(`${cause} To apply the files although calls can fail or pass meanwhile:`, commandWith('--no-bridge'))
+  switch (refusal.kind) {
+    case 'other-owner':
+      return withCommands(
+        `${refusal.owner} has applied ${listPolicies(refusal.policies, layout)}. If that is this directory under its earlier name, take over its policies:`,
+        commandWith('--adopt'),
+      )
+    case 'default-deny':
+      return withCommands(
+        `This would remove the default deny of ${joinWithLimit(refusal.namespaces.map((name) => (name === '*' ? 'the cluster' : name)))}. If you mean that:`,
+        commandWith(refusal.namespaces.map((namespace) => shellCommand`--open ${namespace}`).join(' ')),
+      )
+    case 'other-namespaces':
+      return withCommands(
+        `${listPolicies(refusal.policies, layout)} would also close connections of ${joinWithLimit(refusal.namespaces)}, which -n does not name. Review those namespaces, and then apply the whole directory:`,
+        commandWith('', []),
+      )
+    case 'crossed': {
+      const pairs = joinWithLimit([...new Set(refusal.connections.map(wordPair))], 3)
+      const cause = `Today one end denies ${pairs}, and the files deny that only at the other end. It would be open in between.`
+      return refusal.first.length > 0
+        ? withCommands(`${cause} Apply the closing end first:`, commandWith('', refusal.first), commandWith(''))
+        : withoutBridge(`${cause} Make two changes, and first apply the one that denies it at both ends.`)
+    }
+    case 'ordered-policy':
+      return withoutBridge(
+        `No bridge can stand in for ${listPolicies(refusal.policies, layout)}, because its effect depends on an order or on other policies.`,
+      )
+    case 'unsafe-bridge': {
+      const { client, server, effect } = refusal.connection
+      return withoutBridge(
+        `A bridge would ${effect === 'opens' ? 'open' : 'cut'} ${client} → ${server}, because a NetworkPolicy overrides what decides it today, such as the Baseline tier or a policy of Calico.`,
+      )
+    }
+    case 'unread-policy':
+      return withoutBridge(
+        `A bridge could open the pods of a policy that was not evaluated: ${joinWithLimit(refusal.reasons, 3)}.`,
+      )
+    case 'deletion-drops-egress':
+      return field('Cause', [
+        `When a policy is deleted, this release of ${refusal.plugin} drops all egress of a pod whose other policies cover only ingress.`,
+        `That would cut off ${joinWithLimit(refusal.workloads, maxListed)}.`,
+        `Upgrade the agent to ${refusal.fixedIn}, or close the egress of these pods too.`,
+      ])
+    default:
+      return refusal satisfies never
+  }
+}

@@ -1,0 +1,52 @@
+/** Gives the plan of an apply the policies of a directory, with their owner and with what deploys them. */
+
+import { printOrigin } from '#base/finding'
+import { buildCluster } from '#objects/manifests/build-cluster'
+import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { DirectoryPolicies } from '#policies/apply/compare-with-files'
+import { policyObjectsOf } from '#policies/apply/policy-object'
+import { orderForApply } from '#policies/apply/policy-order'
+import { keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import type { EntryDirectory } from '../policies/open-entry-directory'
+import { printedPiecesOf } from './printed-policies'
+import { readOwner } from './read-owner'
+
+export type OpenedDirectory = {
+  readonly directory: string
+  readonly entry: EntryDirectory
+  /** The namespaces of `-n`. */
+  readonly wanted: readonly string[]
+  readonly policies: readonly RawObject[]
+}
+
+export async function readDirectoryPolicies(opened: OpenedDirectory, adopts = false): Promise<DirectoryPolicies> {
+  const { directory, entry, wanted, policies } = opened
+  const cluster = buildCluster(policies).value
+  const { others, denies } = orderForApply(policies, cluster)
+  const namespaces =
+    wanted.length > 0 ? wanted : [...entry.namespaces, ...policies.flatMap((one) => namespaceOf(one) ?? [])]
+  return {
+    owner: await readOwner(directory),
+    files: policyObjectsOf([...others, ...denies], cluster),
+    // The marks in the cluster still count, so `--adopt` takes nothing from a deployer that runs there.
+    deployers: adopts ? new Map() : declaredDeployers(opened),
+    namespaces: [...new Set(namespaces)],
+    isLimited: wanted.length > 0,
+    adopts,
+  }
+}
+
+function declaredDeployers({ entry, policies }: OpenedDirectory): ReadonlyMap<string, string> {
+  const byOrigin = new Map(
+    printedPiecesOf(entry.store.repository).flatMap(({ by, installed, slots: [top], policies: traced }) => {
+      const deployer = (by ?? installed)?.owner ?? (top?.kind === 'chart' ? 'Helm' : undefined)
+      return deployer === undefined ? [] : traced.map(({ object }) => [printOrigin(object.origin), deployer] as const)
+    }),
+  )
+  return new Map(
+    policies.flatMap((policy) => {
+      const deployer = byOrigin.get(printOrigin(policy.origin))
+      return deployer === undefined ? [] : [[keyOfObject(policy), deployer] as const]
+    }),
+  )
+}

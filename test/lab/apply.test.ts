@@ -1,0 +1,249 @@
+/** `policy apply` and `policy print` against a real API server. Every state that a watch sees is evaluated independently. */
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { admitting, networkPolicy, podManifest } from '../support/apply-model'
+import { allows } from '../support/plain-network-policy'
+import { type CommandResult, runInLab, writePolicies } from './apply-lab'
+import type { Json } from './control-plane'
+import { describeLab } from './describe-lab'
+import { eventually } from './eventually'
+import { checkout, type Lab, startLab } from './lab'
+import { watchObjects } from './watch-objects'
+
+const path = '/apis/networking.k8s.io/v1/networkpolicies'
+const names = ['web', 'api', 'db']
+const ends = [
+  ...names.map((name) => ({ namespace: 'shop', kind: 'Pod', name, labels: { app: name }, port: 80 })),
+  { namespace: 'farm', kind: 'Pod', name: 'guest', labels: { app: 'guest' }, port: 80 },
+  '203.0.113.1',
+]
+const deny = networkPolicy('deny', { podSelector: {}, policyTypes: ['Ingress'] })
+const api = networkPolicy('api', admitting('api', 'web'))
+const db = networkPolicy('db', admitting('db', 'api'))
+const closed = [api, db, deny]
+
+let lab: Lab
+const watching = new AbortController()
+const present = new Map<string, Json>()
+let states: Json[][] = []
+
+function accessOf(policies: readonly Json[]): string[] {
+  const nameOf = (end: Json): string => end.name ?? end
+  return ends.flatMap((from) =>
+    ends.flatMap((to) => (allows(policies, from, to, 80) ? `${nameOf(from)} ${nameOf(to)}` : [])),
+  )
+}
+
+/** Returns the applied policies, once the watch has seen them. */
+async function settle(): Promise<Json[]> {
+  const { items } = await lab.api('GET', path)
+  const versionsOf = (policies: readonly Json[]) => policies.map(({ metadata }) => metadata.resourceVersion).sort()
+  await eventually('the watch', () => expect(versionsOf([...present.values()])).toEqual(versionsOf(items)))
+  return items
+}
+
+const appliedNames = async (): Promise<string[]> => (await settle()).map(({ metadata }) => metadata.name)
+
+type Applied = CommandResult & { readonly writes: number }
+
+/** Applies the files, and checks the guarantee in each state on the way. */
+async function apply(files: readonly Json[], flags = '', killAfter?: number): Promise<Applied> {
+  const [before, after] = [accessOf(await settle()), accessOf(files)]
+  states = []
+  writePolicies(lab, 'policies', files)
+  const result = await runInLab(lab, `policy apply policies --yes --wait 0s ${flags}`.trim().split(' '), killAfter)
+  await settle()
+  for (const access of states.map(accessOf)) {
+    expect(access).toEqual(expect.arrayContaining(before.filter((one) => after.includes(one))))
+    expect([...before, ...after]).toEqual(expect.arrayContaining(access))
+  }
+  return { ...result, writes: states.length }
+}
+
+async function expectApplied(files: readonly Json[], flags = ''): Promise<Applied> {
+  const result = await apply(files, flags)
+  expect(result.status, result.all).toBe(0)
+  expect(await appliedNames()).toEqual(files.map(({ metadata }) => metadata.name).sort())
+  expect(accessOf(await settle())).toEqual(accessOf(files))
+  return result
+}
+
+async function expectRefused(files: readonly Json[], text: string, flags = ''): Promise<void> {
+  const { status, writes, all } = await apply(files, flags)
+  expect({ status, writes }, all).toEqual({ status: 2, writes: 0 })
+  expect(all.replaceAll(/\s+/g, ' ')).toContain(text)
+}
+
+const withMetadata = (policy: Json, metadata: object) => ({ ...policy, metadata: { ...policy.metadata, ...metadata } })
+const create = (...items: readonly Json[]) =>
+  lab.kubectl(['create', '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }))
+
+describeLab('policy apply on an API server', () => {
+  beforeAll(async () => {
+    lab = await startLab({ controllers: false })
+    for (const namespace of ['shop', 'farm']) {
+      await lab.api('POST', '/api/v1/namespaces', { metadata: { name: namespace } })
+      await lab.api('POST', `/api/v1/namespaces/${namespace}/serviceaccounts`, { metadata: { name: 'default' } })
+    }
+    await create(...names.map((name) => podManifest(name)), podManifest('guest', { app: 'guest' }, 'farm'))
+    const receive = (policy: Json, isDeleted: boolean): void => {
+      if (isDeleted) present.delete(policy.metadata.uid)
+      else present.set(policy.metadata.uid, policy)
+      states.push([...present.values()])
+    }
+    await watchObjects(lab, path, receive, watching.signal)
+  })
+  beforeEach(async () => {
+    for (const namespace of ['shop', 'farm'])
+      await lab.api('DELETE', `/apis/networking.k8s.io/v1/namespaces/${namespace}/networkpolicies`)
+  })
+  afterAll(() => {
+    watching.abort()
+    return lab?.stop()
+  })
+
+  test('a first closing, a moved rule and the loss of two overlapping policies keep the guarantee', async () => {
+    const { out } = await expectApplied(closed)
+    expect(out).toMatch(/^Cluster +lab \(https:.*\nOpens +nothing\nCloses +farm\/guest → shop\/api\n/)
+    const swapped = [
+      networkPolicy('api', db.spec),
+      networkPolicy('db', api.spec),
+      networkPolicy('more', admitting('db', 'web')),
+    ]
+    await expectApplied([...swapped, deny])
+    await expectApplied([networkPolicy('db', api.spec)], '--open shop')
+  })
+
+  test('a run that is killed is finished by the next one, also with other files', async () => {
+    await expectApplied([db])
+    expect((await apply([api, deny], '', 3)).status).toBe('SIGKILL')
+    expect((await apply([api, deny], '--dry-run')).status).toBe(1)
+    expect((await apply([api, deny], '', 2)).status).toBe('SIGKILL')
+    await expectApplied(closed)
+  })
+
+  test('a trial opens no protected pod beside 40 policies of 3 labels, and only --end-trial ends it', async () => {
+    const others = Array.from({ length: 40 }, (_, at) =>
+      networkPolicy(`other-${at}`, {
+        podSelector: { matchLabels: { name: `n${at}`, instance: `i${at}`, part: `p${at}` } },
+      }),
+    )
+    await create(db, ...others)
+    const before = accessOf(await settle())
+    expect(await apply([api, deny], '--trial 7d')).toMatchObject({
+      status: 0,
+      out: expect.stringContaining('A later pod'),
+    })
+    expect(await apply([api, deny])).toMatchObject({
+      status: 0,
+      writes: 0,
+      out: expect.stringMatching(/^On trial +shop, until/),
+    })
+    expect(accessOf(await settle())).toEqual(before)
+    expect((await apply(closed, '--end-trial')).status).toBe(0)
+    expect(accessOf(await settle())).toEqual(accessOf(closed))
+    expect((await appliedNames()).filter((name) => name.startsWith('00-'))).toEqual([])
+  })
+
+  test('one new line is two writes without a wait, a repeat is none, and a revert closes it again', async () => {
+    const directory = join(lab.directory, 'lines')
+    const run = (line: string) => runInLab(lab, `policy ${line}`.split(' '))
+    const writeLines = async (...lines: readonly string[]) => {
+      const workloads = names.map((name) => `workload shop/${name} Deployment app=${name}`)
+      const text = [
+        'format 3',
+        'platform | kind=NetworkPolicy dns=kube-system/k8s-app=kube-dns',
+        'namespace shop',
+        ...workloads,
+        'allow shop/web -> shop/api:80',
+        ...lines,
+        '',
+      ]
+      mkdirSync(join(directory, 'shop'), { recursive: true })
+      writeFileSync(join(directory, 'shop/portolan-access.txt'), text.join('\n'))
+      expect((await run('compile lines')).all).toContain('The policies now follow the lines')
+    }
+    await writeLines()
+    expect((await run('apply lines --yes --wait 0s')).status).toBe(0)
+    await writeLines('allow shop/api -> shop/db:80')
+    const { all } = await run('apply lines --yes')
+    expect(all.match(/^(?:\[\d|waiting)/gm), all).toEqual(['[1', '[2'])
+    expect(JSON.parse((await run('apply lines -o json')).out)).toMatchObject({ status: 'ok', written: 0, steps: [] })
+    await writeLines()
+    expect((await run('apply lines --yes')).out).toMatch(/Closes +shop\/api → shop\/db \(TCP 80\)/)
+    expect(accessOf(await settle()).filter((one) => /^(?:web|api) /.test(one))).toEqual(['web api'])
+  })
+
+  test('a reverted policy that kubectl has applied gives status 1, until --adopt deletes it', async () => {
+    await lab.apply(closed.map((one) => withMetadata(one, { labels: { 'app.kubernetes.io/managed-by': 'portolan' } })))
+    expect(await apply([api, deny])).toMatchObject({
+      status: 1,
+      out: expect.stringContaining('policy apply policies --adopt'),
+    })
+    await expectApplied([api, deny], '--adopt')
+  })
+
+  test('a crossed connection, a rejected policy, a full quota and a dropped default deny change nothing', async () => {
+    await expectApplied(closed)
+    const noEgress = networkPolicy('deny', { podSelector: {}, policyTypes: ['Egress'] }, { namespace: 'farm' })
+    const everyone = networkPolicy('api', { ...api.spec, ingress: [{}] })
+    await expectRefused(
+      [everyone, db, deny, noEgress],
+      'portolan policy apply policies -n farm && portolan policy apply policies',
+    )
+    await expectRefused(
+      [networkPolicy('web', admitting('web', 'db'), { namespace: 'absent' }), api, deny],
+      'Cannot create NetworkPolicy absent/web',
+    )
+    await expectRefused([api, db], 'portolan policy apply policies --open shop')
+
+    const quotas = '/api/v1/namespaces/shop/resourcequotas'
+    const count = (value: number) => ({ 'count/networkpolicies.networking.k8s.io': String(value) })
+    await lab.api('POST', quotas, { metadata: { name: 'few' }, spec: { hard: count(4) } })
+    await lab.api('PATCH', `${quotas}/few/status`, { status: { hard: count(4), used: count(3) } })
+    const more = ['one', 'two'].map((name) => networkPolicy(name, admitting('web', 'db')))
+    await expectRefused([...closed, ...more], 'ResourceQuota shop/few has room for 1 more')
+    await lab.api('DELETE', `${quotas}/few`)
+  })
+
+  test("another directory's policy and Helm's stay, and neither is overwritten", async () => {
+    writePolicies(lab, 'other', [db])
+    expect((await runInLab(lab, ['policy', 'apply', 'other', '--yes', '--wait', '0s'])).status).toBe(0)
+    await create(withMetadata(api, { annotations: { 'meta.helm.sh/release-name': 'shop' } }))
+    await expectRefused([networkPolicy('db', admitting('db'))], 'other has applied shop/db')
+    await expectRefused([networkPolicy('api', admitting('api'))], 'Release shop has not deployed')
+    writePolicies(lab, 'policies', [deny])
+    expect((await runInLab(lab, ['policy', 'apply', 'policies', '--yes', '--wait', '0s'])).status).toBe(0)
+    expect(await appliedNames()).toEqual(['api', 'db', 'deny'])
+  })
+
+  test('the shipped role is enough, and the role of the other commands can only plan', async () => {
+    for (const role of ['applier', 'reader']) {
+      await lab.apply(readFileSync(join(checkout, `rbac/portolan-${role}.yaml`), 'utf8'))
+      await lab.kubectl(['create', 'clusterrolebinding', role, `--clusterrole=portolan-${role}`, `--user=${role}`])
+    }
+    expect(await apply(closed, '--as reader --dry-run')).toMatchObject({ status: 1, writes: 0 })
+    await expectRefused(closed, 'forbidden', '--as reader')
+    await expectApplied(closed, '--as applier')
+    await expectApplied([networkPolicy('api', db.spec), networkPolicy('db', api.spec), deny], '--as applier')
+  })
+
+  test('kubectl removes the last rule of a policy that it has not applied, and takes a large one', async () => {
+    await create(db, deny)
+    const clients = Array.from({ length: 6000 }, (_, at) => `client-${at}`)
+    const files = [
+      networkPolicy('api', admitting('api', ...clients, 'web')),
+      networkPolicy('db', admitting('db')),
+      deny,
+    ]
+    writePolicies(lab, 'policies', files)
+    const { out } = await runInLab(lab, ['policy', 'print', 'policies'])
+    await lab.apply(out)
+    const applied = await settle()
+    expect(accessOf(applied)).toEqual(accessOf(files))
+    await lab.apply(out)
+    expect(await settle()).toEqual(applied)
+    await expectApplied(files)
+  })
+})
