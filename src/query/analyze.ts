@@ -35,7 +35,7 @@ import { queryExplain, type ServiceResult, type UrlResult, type VerdictResult } 
 import { parseQuestion, type UrlRequest, urlQuestion } from '#query/dependency/parse-question'
 import { verdictOfPath, withVerdict } from '#query/path/path-verdict'
 import { queryCheck } from './check'
-import { explainRequest } from './dependency/explain'
+import { explainRequest, withoutLayers } from './dependency/explain'
 import { type MapsRequest, queryMaps, queryMapsDiff } from './node/cilium-maps'
 import {
   type IptablesRequest,
@@ -138,7 +138,7 @@ export function analyze(inputs: Inputs): Analysis {
     traceAll: (request) => queryTraceAll(context, request).result,
     explain: (request) => explainService(context, withStrings(request, 'service')),
     explainUrl: (request) => explainUrl(context, withStrings(request, 'url')),
-    explainConnection: (request) => explainRequest(context, withStrings(request, 'to')).result,
+    explainConnection: (request) => withoutLayers(explainRequest(context, withStrings(request, 'to')).result),
     dns: (request) => queryDns(context, withStrings(request, 'name')).result,
     resolvConf: (request = {}) => queryResolvConf(context, request).result,
     endpoints: (request = {}) => queryEndpoints(context, request).result,

@@ -1,7 +1,7 @@
 /** Requests for node state, their responses, and recorded failures. */
 import Type, { type Static } from 'typebox'
 import { failureKinds, handshakeFailures } from '#flows/assess-health'
-import { type FailureCause, failureCauses } from '#flows/recorded-failure'
+import { failureCauses } from '#flows/recorded-failure'
 import { HealthRecord } from './health-record'
 import { enumSchema } from './schema-parts'
 import { patternOf } from './text-patterns'
@@ -74,34 +74,8 @@ export const FailureList = Type.Object({
   ),
 })
 
-/** Clients validate `cause` against these values, so every other cause is only in `exactCause`. */
-const broadCauses = [
-  'policy',
-  'node',
-  'no-endpoints',
-  'not-listening',
-  'lost-between-nodes',
-  'reply-lost',
-  'no-reply',
-  'outside',
-  'past',
-  'unknown',
-] as const satisfies readonly FailureCause[]
-type BroadCause = (typeof broadCauses)[number]
-
-const closestBroadCauses: Partial<Record<FailureCause, BroadCause>> = {
-  'refuses-some': 'not-listening',
-  'no-response': 'no-reply',
-  'snat-ports': 'node',
-}
-
-export function broadCauseOf(cause: FailureCause): BroadCause {
-  return broadCauses.find((one) => one === cause) ?? closestBroadCauses[cause] ?? 'unknown'
-}
-
 export const DiagnosisRecord = Type.Object({
-  cause: enumSchema(broadCauses, 'past: the failures have ended, or the client is gone; unknown: see exactCause'),
-  exactCause: Type.String({ description: `One of ${failureCauses.join(', ')}. Later versions can add values` }),
+  cause: Type.String({ description: `One of ${failureCauses.join(', ')}. Later versions can add values` }),
   message: Type.String(),
   predicted: Type.String(),
   observed: Type.String(),

@@ -105,8 +105,6 @@ const repeated = (
   ages: readonly number[],
   outcome: object = refused,
 ) => ages.map((age) => ({ ...flow, protocol: 'TCP', time: ago(age), starts: [0], ...outcome }) as ReportedFlow)
-const causesOfVersion020 =
-  'policy node no-endpoints not-listening lost-between-nodes reply-lost no-reply outside past unknown'.split(' ')
 const timedOut = { timeouts: 1, slowResponses: 1 }
 const answered = { responses: 1, responseMicros: 20_000, handshakes: 1, handshakeMicros: 500 }
 
@@ -272,8 +270,7 @@ describeBroker({ objects: feed, now: '2026-09-10T12:00:00Z' }, (broker) => {
     const diagnosis = await broker().read<Record<string, string>>(
       `/api/v1/flows/diagnosis?${new URLSearchParams({ id, firstSeen })}`,
     )
-    expect(causesOfVersion020).toContain(diagnosis.cause)
-    expect([`${diagnosis.exactCause}: ${diagnosis.message}`, diagnosis.observed]).toEqual([
+    expect([`${diagnosis.cause}: ${diagnosis.message}`, diagnosis.observed]).toEqual([
       expect.stringMatching(cause),
       expect.stringContaining(share),
     ])
@@ -287,7 +284,7 @@ describeBroker({ objects: feed, now: '2026-09-10T12:00:00Z' }, (broker) => {
   test('packet loss is placed at a pod if other backends on its node have none', async () => {
     const [{ id = '', firstSeen = '' } = {}] = await clientFlow(ports.lossyPod, 'ALLOW')
     expect(await broker().read(`/api/v1/flows/diagnosis?${new URLSearchParams({ id, firstSeen })}`)).toMatchObject({
-      exactCause: 'loss-at-pod',
+      cause: 'loss-at-pod',
       message: expect.stringContaining('lost at pod shop/api-2,'),
     })
   })

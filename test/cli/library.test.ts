@@ -104,8 +104,11 @@ test('the library and the CLI give identical results for the golden tests', { ti
     if (query === undefined || parsed === undefined || parsed.values.ruleset?.every(existsSync) === false) continue
     const { out } = await runWords(query === 'generate' ? words : [...words, '-o', 'json'])
     // The methods for one Service or one packet throw for an absent target, as they always have.
-    if (out === '' || (/^(explain|path)$/.test(query) && !/"(layers|request)":/.test(out))) continue
-    expect(callLibrary(parsed), name).toEqual(query === 'generate' ? out : JSON.parse(out))
+    if (out === '' || (/^(explain|path)$/.test(query) && !/^ {2}"service":|"request":/m.test(out))) continue
+    const result = callLibrary(parsed)
+    // The method for one Service also returns the tables of `-o wide`.
+    const comparable = query === 'explain' ? { ...result, layers: undefined } : result
+    expect(comparable, name).toEqual(query === 'generate' ? out : JSON.parse(out))
     compared.push(query)
   }
   expect(new Set(compared).size).toBe(9)

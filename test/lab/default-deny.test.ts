@@ -306,7 +306,7 @@ describeLab('a shop under the enforcer of the lab', () => {
     expect(events.map(({ involvedObject }) => involvedObject.name).sort()).toEqual(['web', pod.name])
     await saveRecord('blocked')
     const id = /Its id is (\w+)/.exec(events[0].message)?.[1]
-    expect((await review()).items).toMatchObject([{ id, title: cartCall, isBlocked: true }])
+    expect((await review()).items).toMatchObject([{ id, title: cartCall, section: 'blocked' }])
     await changePolicies(printedCommands(await reviewText(`--allow ${id}`), 'change'))
     expect(await showCart()).toBe('200')
   })

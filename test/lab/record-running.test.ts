@@ -164,7 +164,10 @@ describeLab('portolan record in a cluster that is already running', () => {
     await shop.enforcer.settle()
     const second = await run('portolan record policies -n bank --yes --for 30s -o json')
     const items = JSON.parse(second.stdout).items.filter(({ kind }: Json) => kind !== 'fragile')
-    expect([second.status, items], second.output).toMatchObject([1, [{ title: idleCall, isBlocked: false }]])
+    expect([second.status, items], second.output).toMatchObject([
+      1,
+      [{ title: idleCall, section: expect.not.stringMatching(/^blocked$/) }],
+    ])
     expect(items[0].evidence.join()).toContain('it will fail when it reconnects')
     const again = `portolan policy review policies -n bank --context lab --flows ${savedIn(second.output)}`
     expect((await run(`${again} --allow tested`)).status).toBe(1)

@@ -272,7 +272,7 @@ describeLab('routes behind a real Traefik', () => {
   ])('%s fails at the %s stage, with the status that curl gets', async (url, stage, cause) => {
     const [real = ''] = await curl([{ url }])
     const result = await explain(url)
-    const first = result.stages.find(({ status }) => status === 'failed' || status === 'warning')
+    const first = result.verdict.stages.find(({ status }) => status === 'failed' || status === 'warning')
     expect(first, result.sentence).toMatchObject({ stage, text: expect.stringMatching(cause) })
     expect(Number(real.slice(-3))).toBeGreaterThanOrEqual(400)
     if (first.status === 'failed') expect([result.code, result.httpStatus]).toEqual([1, Number(real.slice(-3))])

@@ -21,10 +21,21 @@ const releasedSchemas = readdirSync('test/recordings')
   .map((version) => `test/recordings/${version}/review.schema.json`)
   .filter((path) => existsSync(path))
 
+/** The fields and values of the last release that have changed on purpose. */
+const announcedBreaks = [
+  ...['decisions is gone', 'isRoutine', 'isUsual is gone', 'isBlocked', 'isBaseline', 'internetId'],
+  ...['isExpected is gone', 'isOnTrial is gone', 'family-possible', 'isFamily'],
+]
+
+test.each(announcedBreaks)('the upgrade notes have the break "%s"', (text) => {
+  expect(readFileSync('UPGRADING.md', 'utf8')).toContain(`\`${text.split(' ')[0]}\``)
+})
+
 describe.each(releasedSchemas)('%s', (path) => {
   test.each(['NamespaceOutput', 'ClusterOutput', 'ChangeOutput'])('%s keeps its fields, types and values', (name) => {
     const breaks = findSchemaBreaks(JSON.parse(readFileSync(path, 'utf8')), reviewSchema, name)
-    expect(breaks, 'Released JSON can only grow. Keep these in src/query/review/review-result.ts').toEqual([])
+    const unannounced = breaks.filter((text) => !announcedBreaks.some((name) => new RegExp(`\\b${name}\\b`).test(text)))
+    expect(unannounced, 'A break needs an upgrade step, and an entry in announcedBreaks').toEqual([])
   })
 })
 

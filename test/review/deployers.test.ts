@@ -1,5 +1,6 @@
 import { mkdirSync, readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { internetIdOf } from '../support/item-choices'
 import { open } from '../support/review-cases'
 import { copyOfCase } from '../support/review-copy'
 
@@ -94,7 +95,7 @@ test('the internet excludes the global IPv6 ranges of the cluster', async () => 
 
 test('under Cilium with one IP family, the internet excludes the private ranges', async () => {
   const { review, evaluate } = open('outages/new-call')
-  const { internetId } = (await review()).items.find(({ title }) => title === 'shop/web → 203.0.113.9:443')
+  const internetId = internetIdOf((await review()).items.find(({ title }) => title === 'shop/web → 203.0.113.9:443'))
   await review('--allow', internetId)
   expect([await evaluate('shop/web', '81.2.69.7:443'), await evaluate('shop/web', '10.20.4.1:443')]).toEqual([0, 1])
 })

@@ -1,10 +1,12 @@
 /** A week of Hubble events, with the policies that are READY for it, and one more fact of a real cluster in each test. */
+
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { readFlowsFile } from '#flows/file/read-flows-file'
 import { analyze } from '#query/analyze'
+import { internetIdOf } from '../support/item-choices'
 import { runWords } from '../support/run-words'
 
 const scratch = mkdtempSync(join(tmpdir(), 'hubble-week-'))
@@ -80,7 +82,7 @@ test('one minute of each hour is a sample, which is one item that the user can a
   const { items } = JSON.parse(await review(directory, files, '-o', 'json'))
   expect(items).toMatchObject([
     { kind: 'unseen', evidence: expect.arrayContaining([expect.stringContaining('sample')]) },
-    { isBaseline: true },
+    { section: 'baseline' },
   ])
   expect(await review(directory, files, '--allow', items[0].id)).toMatch(/^READY/)
 })
@@ -122,7 +124,7 @@ test('a public address without a name is a choice between the internet and that 
   const [directory, files] = [newDirectory(), [...week, 'no-names.jsonl.gz']]
   const { status, items } = JSON.parse(await review(directory, files, '--allow', 'usual', '-o', 'json'))
   expect([status, writtenIn(directory).includes('/32')]).toEqual(['not-ready', false])
-  await review(directory, files, '--allow', items[0].internetId)
+  await review(directory, files, '--allow', internetIdOf(items[0]))
   expect(writtenIn(directory)).toMatch(/0\.0\.0\.0\/0|world/)
   expect(await allowing(files, /→ \d/)).toContain('/32')
 })

@@ -1,6 +1,8 @@
 /** A rule for single addresses is offered a lasting one before the first outage, and an unused rule says why it is unused. */
+
 import { describe, expect, test } from 'vitest'
 import type { Call } from '../support/cluster-sketch'
+import { internetIdOf } from '../support/item-choices'
 import { openRecording } from '../support/recorded-cases'
 import { copyOfCase } from '../support/review-copy'
 import { statedCluster } from '../support/stated-cluster'
@@ -92,7 +94,7 @@ describe('an unused rule', () => {
       workloads,
       calls: [...calls, ['shop/api', '52.10.4.9 pager.example.com', 443, early]],
     })
-    const { internetId } = (await cluster.close()).items.find((item) => item.internetId)
+    const internetId = (await cluster.close()).items.map(internetIdOf).find(Boolean)
     await cluster.review('--allow', internetId)
     const unused = async (...words: string[]) => {
       const { items, err } = await cluster.review('--since', '2026-11-05T00:00:00Z', ...words)

@@ -106,7 +106,7 @@ test('the move of a private name to the internet has a risk, and is neither sugg
   await shop.close()
   shop.record({ workloads, calls: [usual, before, ['shop/web', '52.10.4.9 db.example.com', 5432, [9]]] })
   const item = itemOf(await shop.review(), 'db.example.com')
-  expect(item).toMatchObject({ code: 'server-moved', isRoutine: false })
+  expect(item).toMatchObject({ code: 'server-moved', takenBy: null })
   expect(item.choices[0]).toMatchObject({ isSuggested: false, risks: [{ kind: 'moved-to-internet' }] })
 })
 

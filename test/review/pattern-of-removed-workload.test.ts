@@ -16,7 +16,7 @@ test('a change that removes the workload of a pattern is advised to remove the p
 
   rmSync(path('policies/web.yaml'))
   const item = await itemOfPattern()
-  expect(item).toMatchObject({ code: 'pattern-unmatched', decisions: ['remove'] })
+  expect(item).toMatchObject({ code: 'pattern-unmatched', choices: [{ verb: 'remove' }] })
   expect((await review('--remove', item.id)).err).toContain('do not follow its lines')
   for (const file of files) if (file.includes('shop.web-')) write(`policies/${file}`, read(`base/${file}`))
   await review('--remove', item.id)

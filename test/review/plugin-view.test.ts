@@ -32,7 +32,7 @@ function platform(name: string, edit = (objects: string) => objects, editPolicy 
     review,
     flows,
     items: async (kind: string) =>
-      (await review()).items.filter((one) => one.kind === kind && !one.isBaseline).map(({ title }) => title),
+      (await review()).items.filter((one) => one.kind === kind && one.section !== 'baseline').map(({ title }) => title),
     /** Allows every denied item, and those that only appear under the new rules. */
     async allow() {
       await review('--allow', 'all')

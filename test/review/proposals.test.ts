@@ -72,7 +72,7 @@ describe('a former address of the API server', () => {
   test('is the API server as a client too', async () => {
     const review = await openShop().review()
     expect(itemAbout(review, '10.8.3.21')).toBeUndefined()
-    expect(itemAbout(review, 'the API server → shop/guard')).toMatchObject({ isUsual: true })
+    expect(itemAbout(review, 'the API server → shop/guard')).toMatchObject({ takenBy: 'usual' })
   })
 
   test('is another machine if it still calls long after the move', async () => {
@@ -96,7 +96,7 @@ describe('a former address of the API server', () => {
     const workloads = ['ops/scaler', 'ops/syncer']
     const both = statedCluster({ workloads, calls: workloads.flatMap(moved), objects })
     const review = await both.review('--start', 'all')
-    expect(review.items.filter(({ isUsual, title }) => isUsual && title.includes('6443'))).toEqual([])
+    expect(review.items.filter(({ takenBy, title }) => takenBy === 'usual' && title.includes('6443'))).toEqual([])
     expect((await both.review('--start', 'all', ...proposalsOf(review))).waiting).toEqual([])
     const one = statedCluster({ workloads, calls: moved('ops/scaler'), objects })
     expect(suggestionOf(itemAbout(await one.review('--start', 'all'), 'the API server')).verb).toBe('ask')
@@ -168,7 +168,7 @@ describe('a call that pods make at each start', () => {
     const shop = openShop()
     const { questions, ...review } = await shop.review()
     const item = itemAbout(review, 'shop/worker → shop/queue')
-    expect(item).toMatchObject({ isUsual: false })
+    expect(item).toMatchObject({ takenBy: expect.not.stringMatching(/^usual$/) })
     expect(item.evidence.join()).toContain('every pod that started during the record made this call at its start')
     expect(proposalsOf({ questions: questions.filter(({ topic }) => topic === 'each-start') })).toEqual([
       '--allow',

@@ -15,7 +15,7 @@ describe('a usual connection that a policy cut', () => {
     const { review, print } = open('outages/outage')
     expect((await review()).items[0]).toMatchObject({
       id,
-      isBlocked: true,
+      section: 'blocked',
       evidence: [
         'Blocked: since 2026-12-30 00:01 UTC, 40 attempts',
         'Blocked: by NetworkPolicy shop/cache',

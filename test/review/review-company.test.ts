@@ -63,7 +63,7 @@ const hasIntrusion = (item, name?: string) =>
 let items = []
 let questions = []
 let output = ''
-const baselines = () => items.filter(({ isBaseline, title }) => isBaseline && /prometheus|otel/.test(title))
+const baselines = () => items.filter(({ section, title }) => section === 'baseline' && /prometheus|otel/.test(title))
 const allowing = (some) => some.flatMap(({ id }) => ['--allow', id])
 
 beforeAll(async () => {
@@ -71,7 +71,7 @@ beforeAll(async () => {
   items = first.items
   questions = first.questions
   const decisions = items
-    .filter((item) => !item.isUsual && !item.isBaseline && isBlocking(item))
+    .filter((item) => item.takenBy !== 'usual' && item.section !== 'baseline' && isBlocking(item))
     .flatMap((item) => {
       const verb = hasIntrusion(item) ? 'deny' : 'allow'
       const choices = item.choices.filter((choice) => choice.verb === verb)
@@ -84,7 +84,7 @@ beforeAll(async () => {
 
 test('at most 25 questions have every intrusion, and one command makes the cluster READY', () => {
   expect(questions.length).toBeLessThanOrEqual(25)
-  const unusual = items.filter(({ isUsual, isBaseline }) => !isUsual && !isBaseline)
+  const unusual = items.filter(({ takenBy, section }) => takenBy !== 'usual' && section !== 'baseline')
   expect(intrusions.filter((name) => !unusual.some((item) => hasIntrusion(item, name)))).toEqual([])
   expect(output).toMatch(/^READY/)
   expect(output).not.toContain('Unused')
@@ -175,10 +175,10 @@ test('a baseline replaces the rules that it covers, closes no other namespace, a
 test('a declined baseline is not offered again, and changes no policy', { timeout: 120_000 }, async () => {
   const directory = join(scratch, 'declined')
   cpSync(closed, directory, { recursive: true })
-  const others = items.filter((item) => item.isBaseline && !baselines().includes(item))
+  const others = items.filter((item) => item.section === 'baseline' && !baselines().includes(item))
   expect(others).not.toEqual([])
   const left = await itemsOf(directory, ...others.flatMap(({ id }) => ['--deny', id]))
-  expect(left.filter(({ isBaseline, kind }) => isBaseline || kind !== 'fragile')).toEqual([])
+  expect(left.filter(({ section, kind }) => section === 'baseline' || kind !== 'fragile')).toEqual([])
   expect(policiesIn(directory)).toEqual(policiesIn(closed))
 })
 

@@ -119,7 +119,10 @@ describe('a decision changes only its item', () => {
   })
 
   test('a denial holds after its client gets an owner', async () => {
-    expect(await open('code/deny-moves').review(...all)).toMatchObject({ written: [], needs: { denied: 1 } })
+    expect(await open('code/deny-moves').review(...all)).toMatchObject({
+      written: [],
+      needs: { denied: 0, decided: 1 },
+    })
   })
 
   test('an unrelated ipBlock does not keep a declared call from getting both rules', async () => {

@@ -41,10 +41,10 @@ test.each([
   for (const peer of peers) expect(text()).toContain(peer)
 })
 
-test('the released counts include an obsolete need among the denied ones', async () => {
+test('an obsolete connection is not counted among the denied ones', async () => {
   const { needs, items } = await open('code/replaced-server').review()
   const listed = items.flatMap(({ connections }) => connections).length
-  expect(needs).toMatchObject({ denied: listed + 1, obsolete: 1, decided: 0 })
+  expect(needs).toMatchObject({ denied: listed, obsolete: 1, decided: 0 })
 })
 
 test('the rule of a monthly call stays in use between two calls', async () => {

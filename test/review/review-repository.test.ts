@@ -74,7 +74,7 @@ describe('a plain directory', () => {
   test('lists an unused Calico rule with its place, and does not offer to remove it', async () => {
     const unused = (await review('calico/own')).items.filter(({ kind }) => kind === 'unused')
     expect(unused).toMatchObject([
-      { title: expect.stringMatching(/retired.* → desk\/db/), decisions: ['allow'], rules: [{ line: 26 }] },
+      { title: expect.stringMatching(/retired.* → desk\/db/), choices: [{ verb: 'allow' }], rules: [{ line: 26 }] },
     ])
   })
 

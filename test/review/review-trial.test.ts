@@ -29,7 +29,7 @@ describe.each(['applied', 'committed'] as const)('a trial that is %s', (place) =
   test('keeps a workload that has never run from blocking, and is listed', () => {
     expect(onTrial(place).run({ clock })).toMatchObject({
       status: 'ready',
-      items: [{ title: 'Deployment pay/billing', isOnTrial: true }],
+      items: [{ title: 'Deployment pay/billing', section: 'trial' }],
       trials: [
         { subject: 'pay/Deployment/billing', isRecorded: false, files: place === 'applied' ? [] : ['trial.yaml'] },
       ],
@@ -70,7 +70,7 @@ describe.each(['applied', 'committed'] as const)('a trial that is %s', (place) =
   test('is open after its date, and no decision accepts that', () => {
     expect(onTrial(place).run({ clock: at('2026-12-28T00:00:00') })).toMatchObject({
       status: 'not-ready',
-      items: [{ kind: 'open', title: 'the trial of Deployment pay/billing', decisions: [] }, { isOnTrial: true }],
+      items: [{ kind: 'open', title: 'the trial of Deployment pay/billing', choices: [] }, { section: 'trial' }],
     })
   })
 })

@@ -1,4 +1,5 @@
 /** Makes random decisions about random namespaces, and judges the files with an evaluator that shares no code with the review. */
+
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,6 +7,7 @@ import fc from 'fast-check'
 import { dump } from 'js-yaml'
 import { expect, test } from 'vitest'
 import { flowsFileReader } from '#flows/file/read-flows-file'
+import { verbsOf } from '../support/item-choices'
 import { allows, type End, type Pod, parsePolicies } from '../support/plain-network-policy'
 import { reviewer } from '../support/review'
 import { runWords } from '../support/run-words'
@@ -197,7 +199,7 @@ test(`a review loses no need, changes only what is decided, and agrees with the 
     let result = review.run()
     for (const choice of choices) {
       const options = result.items.flatMap((item) =>
-        item.decisions.flatMap((verb) => (refused.has(verb + item.id) ? [] : { item, verb })),
+        verbsOf(item).flatMap((verb) => (refused.has(verb + item.id) ? [] : { item, verb })),
       )
       if (options.length === 0) break
       const { item, verb } = options[choice % options.length]

@@ -251,7 +251,7 @@ test('the rule for the primary of a database still holds after a failover', asyn
 test('the id that 0.8.0 gave the workloads with one peer still decides the members of a group', async () => {
   const { review, admits } = changingPods(sessions.map((session) => ({ ...session, namespace: 'lab' })))
   const id = itemId('denied', 'lab', 'to jobs/Deployment/store:8080')
-  expect((await review('--start', 'all')).codes).toContain('family-possible')
+  expect((await review('--start', 'all')).codes).toContain('members-denied')
   for (const _ of ['decided', 'repeated']) expect((await review('--start', 'all', '--allow', id)).code).toBe(1)
   expect(await admits(sessions[0].labels, 'store', 'lab')).toBe(true)
   expect(await admits({ 'example.org/session': 'next' }, 'store', 'lab')).toBe(false)

@@ -292,13 +292,6 @@ test('a pattern for the internet is not READY once its rule has lost a block', a
   expect(codes()).toContain('pattern-denied')
 })
 
-test('the item of a group keeps the JSON fields that 0.9.0 gave a family', async () => {
-  const shop = await reviewed({ calls: [call('shop/web', 'office', 443), call('shop/db', 'office', 443)] })
-  await shop.decide('--group', 'shop/*')
-  const { facts } = shop.review.items.find(({ code }) => code === 'family-possible')
-  expect(Object.keys(facts[0])).toEqual(['kind', 'families', 'newcomers'])
-})
-
 test('a rule for the internet can leave out the reserved ranges', async () => {
   const shop = await reviewed({ calls: [call('shop/web', 'shop/db', 5432)] })
   await shop.decide('--allow', 'usual', '--allow', 'shop/web -> internet:443')

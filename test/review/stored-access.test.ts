@@ -161,7 +161,10 @@ test('--allow usual skips a call that was denied while its Service was not in th
   })
   declare()
   await review('--start', 'all', '--allow', 'usual')
-  expect(await itemFor('bus/queue')).toMatchObject({ code: 'connection-denied', isUsual: false })
+  expect(await itemFor('bus/queue')).toMatchObject({
+    code: 'connection-denied',
+    takenBy: expect.not.stringMatching(/^usual$/),
+  })
 })
 
 test('the denial of the public clients promises no block while a rule admits one of them', async () => {

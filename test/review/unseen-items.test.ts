@@ -1,9 +1,11 @@
 /** What a file of flows lacks is an item that the user can accept. */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import type { ReviewResult } from '#query/review/review-result'
+import { verbsOf } from '../support/item-choices'
 import { runWords } from '../support/run-words'
 
 const scratch = mkdtempSync(join(tmpdir(), 'unseen-'))
@@ -63,7 +65,7 @@ test.each([
   const review = open()
   const { status, items } = await review.run('--allow', 'all')
   expect([status, await review.unseen()]).toEqual(['unknown', expect.stringMatching(expected)])
-  const accepted = items.flatMap(({ kind, id, decisions: [verb] }) => (kind === 'unseen' ? [`--${verb}`, id] : []))
+  const accepted = items.flatMap((item) => (item.kind === 'unseen' ? [`--${verbsOf(item)[0]}`, item.id] : []))
   expect((await review.run(...accepted)).status).toBe('ready')
   expect(await review.run(...accepted)).toMatchObject({ status: 'ready', written: [] })
 })

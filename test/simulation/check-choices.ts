@@ -92,7 +92,7 @@ export function decisionsOf({ items }: Review, args: readonly string[]): Decisio
     const made = item.choices.filter((choice) => text.includes(choice.args.join(' ')))
     const asked = item.choices.filter(({ verb, args: [, id] }) => verb === 'allow' && text.includes(`--ask ${id}`))
     if (made.length + asked.length === 0 && text.includes('--allow usual'))
-      return item.isUsual ? { item, choice: item.choices[0] } : usualMembersOf(item)
+      return item.takenBy === 'usual' ? { item, choice: item.choices[0] } : usualMembersOf(item)
     return (made.length > 0 ? made : asked).map((choice) => ({ item, choice }))
   })
 }

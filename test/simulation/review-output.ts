@@ -28,7 +28,7 @@ export type Item = {
   readonly kind: string
   readonly section: string
   readonly title: string
-  readonly isUsual: boolean
+  readonly takenBy: string | null
   readonly facts: readonly object[]
   readonly choices: readonly Choice[]
   readonly connections: readonly ReviewConnection[]

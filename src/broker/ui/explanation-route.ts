@@ -5,7 +5,7 @@ import { pathOfFailure } from '#diagnosis/node/explain-failure'
 import type { StoredFlow } from '#flows/flow'
 import { FlowExplanation } from '#wire/analysis-record'
 import { printFlowRecord } from '#wire/flow-record'
-import { broadCauseOf, DiagnosisRecord } from '#wire/node-state-record'
+import { DiagnosisRecord } from '#wire/node-state-record'
 import { Problem } from '#wire/problem'
 import type { App } from '../app'
 import { mayReadNodeState } from '../auth/caller'
@@ -51,8 +51,6 @@ export function addExplanationRoute(app: App, backend: UiBackend, broker: Broker
     const { gaps, ...result } = await backend.analyze(context, 'flowDiagnosis', failure)
     return {
       ...result,
-      cause: broadCauseOf(result.cause),
-      exactCause: result.cause,
       gaps: context.nodes === undefined ? ['node state is not available, so the nodes were not checked'] : gaps,
     }
   })

@@ -2,7 +2,6 @@ import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import type { Explanation } from '#objects/model/explanation'
 import { runWords } from '../../../test/support/run-words'
 import type { CapturedOutput } from '../capture'
 
@@ -15,51 +14,37 @@ function run(line: string, isTerminal = false): Promise<CapturedOutput> {
   return runWords(line.split(' '), { isTerminal })
 }
 
-function labelsIn(explanation: Explanation): readonly (string | undefined)[] {
-  const { table } = explanation.layers.find(({ layer }) => layer === 'rules') ?? {}
-  return [...new Set(table?.rows.map(([node]) => node))]
-}
-
-async function explainJson(line: string): Promise<Explanation> {
-  const { out } = await run(`explain ${line} -o json`)
-  return JSON.parse(out)
+/** The first column of the table of node rules. */
+async function labelsOf(line: string): Promise<readonly string[]> {
+  const { out } = await run(`explain ${line} -o wide`)
+  const [, , rows = ''] = /node rules[\s\S]*?\n( +)NODE .*\n((?:\1\S.*\n)+)/.exec(out) ?? []
+  return [...new Set(rows.split('\n').flatMap((row) => row.trim().split(/ {2,}/, 2).slice(0, -1)))]
 }
 
 test('NODE=FILE assigns a dump to a node', async () => {
-  const explanation = await explainJson(`shop/web --from test/golden/g1.yaml --ruleset node-a=${save}`)
-  expect(labelsIn(explanation)).toEqual(['node-a'])
+  const labels = await labelsOf(`shop/web --from test/golden/g1.yaml --ruleset node-a=${save}`)
+  expect(labels).toEqual(['node-a'])
 })
 
 test('a file named after a node is assigned to that node', async () => {
   copyFileSync(save, join(place, 'node-a.save'))
-  const explanation = await explainJson(`shop/web --from test/golden/g1.yaml --ruleset ${place}/node-a.save`)
-  expect(labelsIn(explanation)).toEqual(['node-a'])
+  const labels = await labelsOf(`shop/web --from test/golden/g1.yaml --ruleset ${place}/node-a.save`)
+  expect(labels).toEqual(['node-a'])
 })
 
 test('--node assigns a dump to a node when the file name does not identify one', async () => {
-  const explanation = await explainJson(`shop/web --from test/golden/g1.yaml --node node-a --ruleset ${save}`)
-  expect(labelsIn(explanation)).toEqual(['node-a'])
+  const labels = await labelsOf(`shop/web --from test/golden/g1.yaml --node node-a --ruleset ${save}`)
+  expect(labels).toEqual(['node-a'])
 })
 
 test('a dump that is not assigned to a node is labeled with its file name', async () => {
-  const explanation = await explainJson(`shop/web --from test/golden/g1.yaml --ruleset ${save}`)
-  expect(labelsIn(explanation)).toEqual([`the node of ${save}`])
+  const labels = await labelsOf(`shop/web --from test/golden/g1.yaml --ruleset ${save}`)
+  expect(labels).toEqual([`the node of ${save}`])
 })
 
-test('JSON output has the Service, the summary, the layers and all findings', async () => {
-  const explanation = await explainJson('shop/checkout --from samples/shop')
-  expect(Object.keys(explanation)).toEqual(['service', 'sentence', 'layers', 'findings', 'coverage', 'verdict'])
-  expect(explanation.layers.map(({ layer }) => layer)).toEqual([
-    'name',
-    'service',
-    'slices',
-    'pods',
-    'rules',
-    'conntrack',
-    'policy',
-    'traffic-policy',
-  ])
-  expect(explanation.findings).toEqual(explanation.layers.flatMap(({ findings }) => findings))
+test('JSON output has the Service, the summary, the findings and the verdict', async () => {
+  const { out } = await run('explain shop/checkout --from samples/shop -o json')
+  expect(Object.keys(JSON.parse(out))).toEqual(['service', 'sentence', 'findings', 'coverage', 'verdict'])
 })
 
 test('YAML output has the same content as JSON', async () => {
@@ -94,8 +79,6 @@ test.each([
 })
 
 test('an empty conntrack table is valid input', async () => {
-  const explanation = await explainJson('shop/web --from samples/shop --conntrack test/bad-input/empty.yaml')
-  expect(explanation.layers[5]?.facts).toEqual([
-    '0 of 0 tracked connections in test/bad-input/empty.yaml go to this Service',
-  ])
+  const { out } = await run('explain shop/web --from samples/shop --conntrack test/bad-input/empty.yaml -o wide')
+  expect(out).toContain('0 of 0 tracked connections in test/bad-input/empty.yaml go to this Service')
 })

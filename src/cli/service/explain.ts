@@ -10,7 +10,7 @@ import type { QuestionRequest } from '#diagnosis/dependencies/parse-destination'
 import type { Question } from '#diagnosis/verdict/question'
 import type { Cluster } from '#objects/model/cluster'
 import type { QuestionEvidence } from '#query/dependency/answer-question'
-import { explainRequest } from '#query/dependency/explain'
+import { explainRequest, withoutLayers } from '#query/dependency/explain'
 import { symptomsOfTarget } from '#query/dependency/questions'
 import { addLogs } from '#sources/add-logs'
 import { investigate } from '#sources/investigate'
@@ -183,10 +183,11 @@ export async function runExplain(io: Io, typed: QuestionRequest, { family, ...op
   )
   const style = { isWide: output === 'wide', ...terminalStyle(io) }
   const printText = (): string => printExplanation(report.result, style)
-  if (broker === undefined) return printReport(io, report, output, printText)
+  const answer = withoutLayers(report.result)
+  if (broker === undefined) return printReport(io, { ...report, result: answer }, output, printText)
   const { readBlockedConnections, printBlockedConnections } = await import('../broker/blocked-connections')
   const blocked = await readBlockedConnections({ ...options, broker }, questions)
-  const result = { ...report.result, ...(blocked.length > 0 && { blocked }) }
+  const result = { ...answer, ...(blocked.length > 0 && { blocked }) }
   return printReport(io, { ...report, result }, output, () => printText() + printBlockedConnections(blocked, style))
 }
 

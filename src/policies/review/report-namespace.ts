@@ -149,7 +149,6 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
   const enforcement = enforcementOfNamespace(view)
   const isIgnored = setting.isStarted && enforcement.answer === 'no'
   const failsAsUnapplied = setting.failOn?.includes('unapplied') === true && (isIgnored || unapplied?.length !== 0)
-  const { decided, obsolete } = countNeeds(view.needs.map(view.standingOf))
   const isViolated = items.some(isViolatedBesideFiles)
   const failsAsNew = setting.failOn?.includes('new') === true && items.some(({ newTraffic }) => newTraffic)
   return {
@@ -189,7 +188,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     trials: trialsOf(view).map((trial) => describeTrial(view, trial)),
     period: period ?? null,
     ...(covered && { covered }),
-    needs: { ...countNeeds(view.needs.map((need) => view.verdictOf(need).kind)), decided, obsolete },
+    needs: countNeeds(view.needs.map(view.standingOf)),
     items: items.flatMap((item) =>
       item.namespace === namespace && !isWaitingInTime(item) ? describeItem(view, item) : [],
     ),

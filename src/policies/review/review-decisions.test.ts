@@ -35,7 +35,7 @@ describe('--allow usual', () => {
     const review = reviewer({ flows: [...routine, ...flows] })
     expect(review.run().items[0]).toMatchObject({
       title: 'pay/web → pay/db:22',
-      isUsual: false,
+      takenBy: expect.not.stringMatching(/^usual$/),
       section: 'suspicious',
       facts: expect.arrayContaining([expect.objectContaining({ kind: 'unusual', why })]),
     })
@@ -82,7 +82,7 @@ describe('one item', () => {
     const alone = reviewer({ flows: [...routine, ...call('ops/metrics', 'db', 9102)] }).id('ops/metrics → pay/db')
     const review = reviewer({ flows, objects: payObjects + workload('api') })
     expect(denied(review.run())).toContain('ops/metrics → 3 workloads:9102')
-    expect(review.run({ allow: ['usual'], deny: [alone] }).needs.denied).toBe(1)
+    expect(review.run({ allow: ['usual'], deny: [alone] }).needs.decided).toBe(1)
     expect(review.files.get('pay.db-statefulset.networkpolicy.yaml')).not.toContain('9102')
   })
 
@@ -123,7 +123,8 @@ describe('the id of an allowed item', () => {
     const id = review.id(':22')
     review.run({ allow: ['all'] })
     expect(denied(review.run({ [verb]: [id] }))).toEqual(left)
-    expect([/port: 22\b/.test(review.text()), review.run().needs.denied]).toEqual([false, 1])
+    const { needs } = review.run()
+    expect([/port: 22\b/.test(review.text()), needs.denied + needs.decided]).toEqual([false, 1])
   })
 })
 

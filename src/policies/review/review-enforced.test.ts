@@ -59,7 +59,7 @@ test('a denied connection that failed and then began to succeed is not called bl
       ...daily(9000, 10, 20),
       ...attempt('DROP', 20),
       ...attempt('ALLOW', success),
-    ]).run().items[0].isBlocked === true
+    ]).run().items[0].section === 'blocked'
   expect([isBlockedWith(10), isBlockedWith(30)]).toEqual([true, false])
 })
 
@@ -83,7 +83,7 @@ test('the blocked attempt of a deleted pod is a warning, unless that pod keeps c
     return closedFor(9000, objectsWith('api', 9000), [...daily(9000, 10, 20), ...attempts])
   }
   const [item] = reviewWith(19, 20).run().items
-  expect(item).toMatchObject({ title: 'pay/debug-0 → pay/api:9000', isBlocked: true })
+  expect(item).toMatchObject({ title: 'pay/debug-0 → pay/api:9000', section: 'blocked' })
   const warning = expect.objectContaining({ code: 'review.deleted-client', message: expect.stringContaining(item.id) })
   expect(reviewWith(20).run()).toMatchObject({ status: 'ready', findings: expect.arrayContaining([warning]) })
   expect(reviewWith(20).run({ deny: [item.id] }).findings).not.toContainEqual(warning)

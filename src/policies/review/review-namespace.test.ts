@@ -141,7 +141,7 @@ describe('a denied item', () => {
     const id = review.id('ops/logs')
     expect(review.run({ allow: ['all', id] })).toMatchObject({
       status: 'not-ready',
-      items: [{ id, decisions: ['deny'] }],
+      items: [{ id, choices: [{ verb: 'deny' }] }],
     })
     expect(review.run().findings).toMatchObject([
       { message: 'NetworkPolicy ops/closed still denies pay/web → ops/logs:514' },

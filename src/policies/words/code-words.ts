@@ -63,8 +63,8 @@ const wordings: Wordings = {
       ...(idleClients.length === 0 ? [] : [note(`the next call of ${joinWithLimit(idleClients, 5)} will fail too`)]),
     ],
   }),
-  'family-possible': ({ families, newcomers }) => ({
-    facts: [...wordNewcomers(newcomers), ...wordUndecidedGroups(families)],
+  'members-denied': ({ groups, newcomers }) => ({
+    facts: [...wordNewcomers(newcomers), ...wordUndecidedGroups(groups)],
   }),
   'group-offered': (situation) => ({ facts: wordOfferedGroup(situation) }),
   'claim-refuted': ({ result, client, server, policies }) => ({

@@ -3,8 +3,8 @@
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { DescribedEnd, Effect } from '#policies/items/choices'
-import type { MembersDenied } from '#policies/items/codes/family-possible'
 import type { GroupOffered } from '#policies/items/codes/group-offered'
+import type { MembersDenied } from '#policies/items/codes/members-denied'
 import type { OpenedPairs } from '#policies/items/group-access'
 import type { GroupSign } from '#policies/record/pod-groups'
 import { anyValue } from '#policies/record/required-labels'
@@ -61,7 +61,7 @@ export function wordOfferedGroup({ pods, members, offer, example }: GroupOffered
   ]
 }
 
-export function wordUndecidedGroups(groups: MembersDenied['families']): readonly FactLine[] {
+export function wordUndecidedGroups(groups: MembersDenied['groups']): readonly FactLine[] {
   const labels = groups.map((group) => group.labels).join(' and ')
   return groups.length === 0 ? [] : [note(`its rule is for the recorded pods, unless you take the group of ${labels}`)]
 }

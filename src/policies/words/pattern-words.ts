@@ -189,7 +189,7 @@ export function wordUnmatchedPattern({
   }
 }
 
-export function wordOpenNamespace({ namespaces, isFamily }: NamespaceOpen): Words {
+export function wordOpenNamespace({ namespaces, isSeries }: NamespaceOpen): Words {
   const flags = namespaces.slice(0, 3).map((name) => `--start ${name}`)
   return {
     facts: [
@@ -197,13 +197,13 @@ export function wordOpenNamespace({ namespaces, isFamily }: NamespaceOpen): Word
         'Why',
         `you closed all namespaces, and ${joinWithLimit(namespaces, 3)} ${namespaces.length === 1 ? 'has' : 'have'} no default deny`,
       ),
-      ...(isFamily ? [line('Note', 'these namespaces replace each other, so one decision covers the next ones')] : []),
+      ...(isSeries ? [line('Note', 'these namespaces replace each other, so one decision covers the next ones')] : []),
       fixWithFlags(
         `to close it, review the directory with -A ${flags.join(' ')}`,
         'to close it, select it under Scope',
       ),
     ],
-    accepting: `Leave ${isFamily ? 'these namespaces' : 'it'} open. No policy then limits what the pods call, or who calls them.`,
+    accepting: `Leave ${isSeries ? 'these namespaces' : 'it'} open. No policy then limits what the pods call, or who calls them.`,
   }
 }
 

@@ -1,9 +1,8 @@
-/** The JSON of `policy review`. It has the typed review, and the released fields, which are derived from that. */
+/** The JSON of `policy review`. It has the typed review, and its sentences. */
 
 import { printInstant } from '#flows/instant'
 import type { AccountEntry } from '#policies/change/account'
 import type { ChangeItem, ChangeReview } from '#policies/change/review-change'
-import type { ChoiceVerb } from '#policies/items/choices'
 import type { Deployment } from '#policies/review/apply-plan'
 import type { ReviewChoice } from '#policies/review/describe-item'
 import { rowOfWaiting, type WaitingRow } from '#policies/review/list-waiting'
@@ -13,27 +12,11 @@ import { type AnyItem, orderedChoices, wordChoice, wordItem } from '#policies/wo
 import type { FactLine } from '#policies/words/layout'
 import { type QuestionResult, resultOfQuestion } from './question-result'
 
-export type ItemResult = Omit<AnyItem, 'choices' | 'takenBy' | 'canWait'> & {
+export type ItemResult = Omit<AnyItem, 'choices' | 'canWait'> & {
   /** The suggested one comes first, unless it asks the owner. */
   readonly choices: readonly ChoiceResult[]
   /** The facts as sentences, for a person. Their wording can change. */
   readonly evidence: readonly string[]
-  /** The decisions that its own id takes. */
-  readonly decisions: readonly ChoiceVerb[]
-  /** Whether `--allow all` takes it. */
-  readonly isRoutine: boolean
-  /** Whether `--allow usual` takes it. */
-  readonly isUsual: boolean
-  /** Whether its connections fail under the applied policies. */
-  readonly isBlocked: boolean
-  /** Whether it offers a rule for every pod of the closed namespaces. */
-  readonly isBaseline: boolean
-  /** The id that allows the internet on that port, in place of the recorded addresses. */
-  readonly internetId?: string
-  /** Set if they are blocked, and were usual or are declared. */
-  readonly isExpected?: true
-  /** Set if it concerns a workload on trial. */
-  readonly isOnTrial?: true
   /** A command that is the way forward. */
   readonly command?: string
 }
@@ -74,9 +57,8 @@ export type ClusterResult = Overview & {
   readonly namespaces: readonly (Omit<NamespaceResult, 'status'> & Pick<Review, 'status'>)[]
 }
 
-export type ChangeResult = Omit<ChangeReview, 'items' | 'summary' | 'account'> & {
+export type ChangeResult = Omit<ChangeReview, 'items' | 'account'> & {
   readonly account: readonly Omit<AccountEntry, 'digest'>[]
-  readonly summary: Omit<ChangeReview['summary'], 'hasOrdinaryRules'>
   readonly items: readonly (ItemResult & Pick<ChangeItem, 'namespace' | 'isAcceptable'>)[]
 }
 
@@ -123,18 +105,16 @@ export function resultOfChange(change: ChangeReview): ChangeResult {
     namespace: item.namespace,
     isAcceptable: item.isAcceptable,
   }))
-  const { hasOrdinaryRules: _, ...summary } = change.summary
-  return { ...change, items, summary, account: change.account.map(({ digest: _digest, ...entry }) => entry) }
+  return { ...change, items, account: change.account.map(({ digest: _digest, ...entry }) => entry) }
 }
 
 function resultOfItem(item: AnyItem): ItemResult {
-  const { id, offerId = id, code, kind, section, title, facts, takenBy, connections, rules } = item
+  const { id, code, kind, section, title, facts, takenBy, connections, rules } = item
   const [, ...shared] = facts
   const choices = orderedChoices(item).map((choice): ChoiceResult => {
     const { text, risks } = wordChoice(item, choice)
     return { ...choice, text, warnings: risks }
   })
-  const internetId = item.choices.find((choice) => choice.id !== offerId && choice.effect.kind === 'allow-internet')?.id
   const command = shared.find((fact) => fact.kind === 'command')?.command
   const { newTraffic, ...plain } = item
   const { recorded } = item
@@ -148,14 +128,7 @@ function resultOfItem(item: AnyItem): ItemResult {
     facts,
     choices,
     evidence: wordItem({ ...plain, rules: [], choices: [] }, null).facts.map((line) => wordEvidence(line, command)),
-    decisions: item.choices.flatMap((choice) => (choice.id === offerId && choice.verb !== 'ask' ? choice.verb : [])),
-    isRoutine: takenBy !== null,
-    isUsual: takenBy === 'usual',
-    isBlocked: section === 'blocked',
-    isBaseline: section === 'baseline',
-    ...(internetId !== undefined && { internetId }),
-    ...(section === 'blocked' && choices.some(({ isSuggested }) => isSuggested) && { isExpected: true }),
-    ...(section === 'trial' && { isOnTrial: true }),
+    takenBy,
     ...(command !== undefined && { command }),
     connections,
     ...(recorded && { recorded }),

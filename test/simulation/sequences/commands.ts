@@ -210,7 +210,7 @@ function stateGroup({ isUnexplained, record: { wide } }: SmallCluster, { decided
 }
 
 function allowUsual({ usual }: SmallCluster, { decided, review }: State): Step {
-  const taken = usual.filter((set) => itemOfSet(review, set)?.isUsual)
+  const taken = usual.filter((set) => itemOfSet(review, set)?.takenBy === 'usual')
   return {
     args: ['--allow', 'usual'],
     decided: taken.reduce((next, set) => withLine(next, 'allow', set, 'bulk'), decided),

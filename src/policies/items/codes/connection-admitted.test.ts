@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { internetIdOf } from '../../../../test/support/item-choices'
 import { call, outside, policy } from '../../../../test/support/review'
 import { choicesOf, closedReviewer, daily, day, withCode } from '../../../../test/support/routine-review'
 
@@ -27,7 +28,7 @@ test('the rule for the internet goes whole, and its other servers become items a
     ...provider,
     outside('web', 'EGRESS', '81.2.69.7', { ...day(23), detail: { dnsName: 'drop.example.net' } }),
   ])
-  const { internetId } = review.run().items.find(({ title }) => title.includes('cards'))
+  const internetId = internetIdOf(review.run().items.find(({ title }) => title.includes('cards')))
   const [item] = review.run({ allow: [internetId], deny: [review.id('drop.example.net')] }).items
   expect(item.code).toBe('connection-admitted')
   expect(review.list({ remove: [item.id] })).toEqual(['denied pay/web → api.cards.example:443'])

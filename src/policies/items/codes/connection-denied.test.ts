@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { internetIdOf } from '../../../../test/support/item-choices'
 import { call, outside, payObjects, reviewer, workload } from '../../../../test/support/review'
 import { choicesOf, daily, day, routine } from '../../../../test/support/routine-review'
 
@@ -37,7 +38,7 @@ test('a server on the internet has a choice for its addresses and one for the in
       risks: [{ kind: 'address-can-change' }],
     },
     {
-      args: ['--allow', item.internetId],
+      args: ['--allow', internetIdOf(item)],
       effect: { kind: 'allow-internet', port: 443 },
       risks: [{ kind: 'data-can-leave' }],
     },

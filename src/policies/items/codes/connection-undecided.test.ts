@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { internetIdOf } from '../../../../test/support/item-choices'
 import { outside } from '../../../../test/support/review'
 import { closedReviewer, daily, day } from '../../../../test/support/routine-review'
 
@@ -10,7 +11,7 @@ const upload = outside('web', 'EGRESS', '81.2.69.7', { ...day(23), detail: { dns
 function withInternet(flows) {
   const review = closedReviewer([...provider, ...flows])
   const before = review.run().items
-  review.run({ allow: [before.find(({ title }) => title.includes('cards')).internetId] })
+  review.run({ allow: [internetIdOf(before.find(({ title }) => title.includes('cards')))] })
   return { review, id: before.find(({ title }) => title.includes('drop'))?.id }
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { verbsOf } from '../../../../test/support/item-choices'
 import { open } from '../../../../test/support/review-cases'
 import { withCode } from '../../../../test/support/routine-review'
 
@@ -6,6 +7,6 @@ test('a Pass rule of Calico leaves the namespace open, and cannot be accepted', 
   const result = await open('code/calico-pass').review('--semantics', 'calico', '--allow', 'all')
   const [item] = withCode(result, 'default-deny-bypassed')
   expect(result.status).toBe('not-ready')
-  expect(item.decisions).not.toContain('allow')
+  expect(verbsOf(item)).not.toContain('allow')
   expect(item.rules).not.toEqual([])
 })

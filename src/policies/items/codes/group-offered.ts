@@ -147,7 +147,7 @@ function statingChoice(
 /** Gives the item of a blocked member the choice of its group, so that the outage does not return with the next member. */
 export function withGroupRepair<Given extends ListedItem>(assessment: ClusterAssessment, item: Given): Given {
   const own = item.choices.find(({ verb }) => verb === 'allow')
-  if (item.section !== 'blocked' || item.situation.kind !== 'family-possible' || own === undefined) return item
+  if (item.section !== 'blocked' || item.situation.kind !== 'members-denied' || own === undefined) return item
   const all = [...new Set(Object.values(item.connections[0]?.groupCall?.groups ?? {}))]
   const id = itemId('denied', '', `${all.map(idOfGroup)} repair ${item.id}`)
   const groups = all.filter((group) => !isStated(group))

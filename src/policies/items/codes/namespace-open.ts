@@ -16,7 +16,7 @@ export type NamespaceOpen = {
   /** The ones that are open now. */
   readonly namespaces: readonly string[]
   /** Set if they replace each other, so that an acceptance covers the next ones too. */
-  readonly isFamily: boolean
+  readonly isSeries: boolean
 }
 
 export function isClusterClosed({ acceptances }: Decisions): boolean {
@@ -47,14 +47,14 @@ export function openNamespaceItems(
     ) ?? alone(name)
   return [...groupBy(undecided, (name) => subjectOf(name).id)].map(([id, namespaces]) => {
     const { title, minEnded } = subjectOf(namespaces[0])
-    const isFamily = minEnded > 0
+    const isSeries = minEnded > 0
     return {
       id,
       namespace: namespaces[0],
       kind: 'open',
       section: 'open',
-      title: isFamily ? `${title}, now ${joinWithLimit(namespaces, 3)}` : title,
-      situation: { kind: 'namespace-open', namespaces, isFamily },
+      title: isSeries ? `${title}, now ${joinWithLimit(namespaces, 3)}` : title,
+      situation: { kind: 'namespace-open', namespaces, isSeries },
       facts: [],
       choices: [acceptance],
       connections: [],

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Call } from '../../../../test/support/cluster-sketch'
+import { internetIdOf } from '../../../../test/support/item-choices'
 import { copyOfCase } from '../../../../test/support/review-copy'
 import { statedCluster } from '../../../../test/support/stated-cluster'
 
@@ -16,9 +17,16 @@ test('a private server that moves is one item, whose id also repairs the idle cl
   const written = backup()
   const { items } = await review()
   expect(backup()).toBe(written)
-  expect(items).toMatchObject([{ code: 'server-moved', kind: 'denied', section: 'blocked', isExpected: true }])
+  expect(items).toMatchObject([
+    {
+      code: 'server-moved',
+      kind: 'denied',
+      section: 'blocked',
+      choices: expect.arrayContaining([expect.objectContaining({ isSuggested: true })]),
+    },
+  ])
   expect(items[0].facts[0]).toMatchObject({ from: ['10.20.1.15'], to: ['10.20.2.77'], idleClients: ['shop/backup'] })
-  expect(items[0].internetId).toBeUndefined()
+  expect(internetIdOf(items[0])).toBeUndefined()
   const repaired = await review('--allow', items[0].id)
   expect(repaired).toMatchObject({ status: 'ready', items: [{ code: 'rule-fragile' }] })
   expect(backup()).toContain('10.20.2.77/32')

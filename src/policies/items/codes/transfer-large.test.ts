@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import type { ObservedFlow } from '#flows/observed-flow'
+import { internetIdOf } from '../../../../test/support/item-choices'
 import { outside } from '../../../../test/support/review'
 import { closedReviewer, daily, day, withCode } from '../../../../test/support/routine-review'
 import { statedCluster } from '../../../../test/support/stated-cluster'
@@ -21,8 +22,8 @@ function remembered(bytes: number): ObservedFlow {
 
 function withInternet(flows) {
   const review = closedReviewer(flows)
-  const { id, internetId } = review.run().items.find(({ kind }) => kind === 'denied')
-  review.run({ allow: [internetId ?? id] })
+  const denied = review.run().items.find(({ kind }) => kind === 'denied')
+  review.run({ allow: [internetIdOf(denied) ?? denied.id] })
   expect(review.text()).toContain('0.0.0.0/0')
   return review
 }
@@ -82,6 +83,6 @@ test('a flow file shows it, and the review passes', async () => {
   const rows = cluster.read('flows.jsonl').trim().split('\n')
   const counted = rows.map((row) => JSON.stringify({ ...JSON.parse(row), bytes: row === rows.at(-1) ? 3e9 : 2e6 }))
   cluster.write('flows.jsonl', counted.join('\n'))
-  const [{ internetId }] = (await cluster.close()).items
+  const internetId = internetIdOf((await cluster.close()).items[0])
   expect(await cluster.review('--allow', internetId)).toMatchObject({ code: 0, codes: ['transfer-large'] })
 })

@@ -138,7 +138,7 @@ function ownTopicOf([item, second]: RowItems): Topic {
   if (rowOf([item]).proposed === null) return 'single'
   if (kind !== 'denied') return kind === 'unseen' ? 'unseen' : code === 'rule-open' ? 'open-rules' : 'single'
   const why = facts.find((fact) => fact.kind === 'unusual')?.why
-  if (why === 'new-client' && code !== 'family-possible') return 'new-workloads'
+  if (why === 'new-client' && code !== 'members-denied') return 'new-workloads'
   if (why === 'each-start') return 'each-start'
   if (why === 'api-server-moved' || proposesNetwork(item)) return 'moving-servers'
   if (second !== undefined || connections.length === 0) return 'other-connections'

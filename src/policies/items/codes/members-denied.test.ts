@@ -47,7 +47,10 @@ function openNotebooks(...users: string[]) {
 test('two notebooks are one item, whose group admits the next user', async () => {
   const { review, denied, evaluateNext } = openNotebooks('north', 'west')
   const items = await denied()
-  expect(items).toMatchObject([{ code: 'group-offered' }, { code: 'family-possible', isUsual: false }])
+  expect(items).toMatchObject([
+    { code: 'group-offered' },
+    { code: 'members-denied', takenBy: expect.not.stringMatching(/^usual$/) },
+  ])
   const args = items.flatMap(({ id }) => ['--allow', id])
   for (const _ of ['decided', 'repeated'])
     expect((await review(...args)).blocking.filter(({ kind }) => kind !== 'unseen')).toEqual([])
@@ -70,6 +73,6 @@ test('a second member gets the offer although the first has its rule', async () 
   keepUsers('north', 'west')
   expect(await denied()).toMatchObject([
     { code: 'group-offered' },
-    { code: 'family-possible', title: 'lab/proxy → lab/jupyter-west:8888' },
+    { code: 'members-denied', title: 'lab/proxy → lab/jupyter-west:8888' },
   ])
 })

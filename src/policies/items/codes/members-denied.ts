@@ -1,4 +1,4 @@
-/** `family-possible`: the policies deny the connections that the members of a group have with one peer. */
+/** `members-denied`: the policies deny the connections that the members of a group have with one peer. */
 
 import { distinctValues } from '#base/distinct-values'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
@@ -19,9 +19,9 @@ import { allowingAddresses, joinedAddressOffers } from '../recorded-offer'
 import { internetChoiceOf } from './connection-denied'
 
 export type MembersDenied = {
-  readonly kind: 'family-possible'
+  readonly kind: 'members-denied'
   /** The groups at its ends that are only offered. Until the user takes them, its rules name the recorded members. */
-  readonly families: readonly {
+  readonly groups: readonly {
     readonly members: readonly string[]
     readonly labels: string
     readonly sign: GroupSign
@@ -92,7 +92,7 @@ function joinedItem(assessment: ClusterAssessment, members: JoinedItems): Listed
     ...fields,
     section: newcomers.length > 0 ? 'question' : fields.section,
     title: titleOf(members, fields.section === 'suspicious' ? {} : groups),
-    situation: { kind: 'family-possible', families: describeOffered(assessment, groups), newcomers },
+    situation: { kind: 'members-denied', groups: describeOffered(assessment, groups), newcomers },
     facts: joinedFacts(members).filter(isKept),
     choices: [
       ...allowing.slice(0, 1).map((own) => ({
@@ -138,7 +138,7 @@ function titleOf(members: JoinedItems, groups: GroupEnds): string {
   return `${client} → ${server}${[...ports].join().replaceAll(',:', ',')}`
 }
 
-function describeOffered({ inventory }: ClusterAssessment, groups: GroupEnds): MembersDenied['families'] {
+function describeOffered({ inventory }: ClusterAssessment, groups: GroupEnds): MembersDenied['groups'] {
   return [...new Set(Object.values(groups))].flatMap((group) =>
     group.offer
       ? { members: namesOfMembers(inventory, group), labels: labelsText(group.labels), sign: group.offer.sign }
