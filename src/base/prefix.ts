@@ -1,5 +1,7 @@
 /** IP prefixes (CIDR blocks): parsing, containment, and the text Kubernetes and the kernel print. */
+
 import { type Family, type Ip, ipFromBigint, ipToBigint, isSameIp, parseIp, printIp } from './ip'
+import { compareText } from './text'
 
 /** `ip` has no bits set beyond `length`. */
 export type Prefix = { readonly ip: Ip; readonly length: number }
@@ -97,4 +99,10 @@ export function longestMatch<Row extends { readonly prefix: Prefix }>(rows: read
 export function isAddressInCidrs(address: string, cidrs: readonly string[]): boolean {
   const prefixes = cidrs.flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
   return isAddressInAny(address, prefixes)
+}
+
+/** Orders by family, then by first address, and then from wide to narrow. */
+export function comparePrefixes(first: Prefix, second: Prefix): number {
+  const difference = ipToBigint(first.ip) - ipToBigint(second.ip)
+  return compareText(first.ip.family, second.ip.family) || Number(difference) || first.length - second.length
 }

@@ -121,12 +121,15 @@ test('a line of the stored access with millions of combinations is refused', asy
   expect(await review()).toMatchObject({ code: 2, err: expect.stringContaining('combinations') })
 })
 
-test('a copy of the decisions that is too large keeps its guarantees', async () => {
-  const { review, read, write, text } = await begun()
+test('a write is refused if the denials do not fit into the copy of the decisions', async () => {
+  const { review, run, read, write, text } = await begun()
   await review('--never', 'shop/db -> shop/web')
   const denial = (at: number): string =>
     `deny ${at.toString(16).padStart(8, '0')} shop/web → host-${at}.some-long-tracking-domain.example.net:443 (at 11.0.0.1)\n`
   write(decisions, read(decisions) + Array.from({ length: 1300 }, (_, at) => denial(at)).join(''))
-  await review('--never', 'shop/db -> internet')
-  expect(text('default-deny').match(/^ +deny shop\/db -> .*/gm)).toHaveLength(2)
+  const before = text('default-deny')
+  const refused = { code: 2, err: expect.stringContaining('would raise no alert') }
+  expect(await review('--never', 'shop/db -> internet')).toMatchObject(refused)
+  expect(await run('policy compile ./policies')).toMatchObject(refused)
+  expect(text('default-deny')).toBe(before)
 })

@@ -1,7 +1,7 @@
 /** Compares access by its selectors, ranges and ports. The result holds for every possible pod, so it needs no samples. */
 
 import { memoize } from '#base/memoize'
-import { containsPrefix, type Prefix, prefixesOverlap } from '#base/prefix'
+import { containsPrefix, type Prefix, prefixesOverlap, printPrefix } from '#base/prefix'
 import { subtractPrefixes } from '#base/subtract-prefixes'
 import { coversSelector } from '#network/policy/lint/covers'
 import { matchesName } from '#objects/model/name-policy'
@@ -112,9 +112,14 @@ function containsAddresses(outer: readonly AccessEnd[], inner: AccessEnd): boole
 /** True if `outer` has the CIDR of `inner`, and each of its exceptions is outside that CIDR or inside an exception of `inner`. */
 function containsBlock(outer: AddressBlock, inner: AddressBlock): boolean {
   const isLeftOutToo = (hole: Prefix): boolean =>
-    !prefixesOverlap(hole, inner.cidr) || inner.except.some((range) => containsPrefix(range, hole))
-  return containsPrefix(outer.cidr, inner.cidr) && outer.except.every(isLeftOutToo)
+    !prefixesOverlap(hole, inner.cidr) ||
+    exceptionsOf(inner.except).has(printPrefix(hole)) ||
+    inner.except.some((range) => containsPrefix(range, hole))
+  return containsPrefix(outer.cidr, inner.cidr) && (outer.except === inner.except || outer.except.every(isLeftOutToo))
 }
+
+/** Two blocks with hundreds of exceptions mostly have the same ones. */
+const exceptionsOf = memoize((except: readonly Prefix[]): ReadonlySet<string> => new Set(except.map(printPrefix)))
 
 export function containsPorts(outer: readonly AccessPort[], inner: readonly AccessPort[]): boolean {
   if (outer.some(({ kind }) => kind === 'all')) return true

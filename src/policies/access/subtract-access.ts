@@ -1,7 +1,7 @@
 /** Subtracts ports and addresses from those of a rule. Equal results print alike, whatever the order of the holes. */
 
 import type { Prefix } from '#base/prefix'
-import { containsPrefix, prefixesOverlap } from '#base/prefix'
+import { comparePrefixes, containsPrefix, prefixesOverlap } from '#base/prefix'
 import { subtractPrefixes } from '#base/subtract-prefixes'
 import { subtractRanges } from '#policies/patterns/port-sets'
 import type { AccessPort, AddressBlock } from './access'
@@ -18,20 +18,27 @@ export function portsWithout(ports: readonly AccessPort[], holes: readonly Acces
 }
 
 /** Returns what remains of a block. A hole inside it becomes an exception, and a hole around it leaves only its own exceptions. */
-export function addressesWithout(block: AddressBlock, hole: AddressBlock): readonly AddressBlock[] {
-  if (!prefixesOverlap(block.cidr, hole.cidr)) return [block]
-  const remaining = containsPrefix(hole.cidr, block.cidr)
-    ? hole.except
-        .filter((range) => prefixesOverlap(range, block.cidr))
-        .map((range) => ({ cidr: range.length > block.cidr.length ? range : block.cidr, except: block.except }))
-    : [{ cidr: block.cidr, except: [...block.except, ...subtractPrefixes(hole.cidr, hole.except)] }]
-  return remaining.filter(({ cidr, except }) => subtractPrefixes(cidr, except).length > 0).map(canonicalBlock)
+export function addressesWithout(block: AddressBlock, holes: readonly AddressBlock[]): readonly AddressBlock[] {
+  const near = holes.filter(({ cidr }) => prefixesOverlap(block.cidr, cidr))
+  const around = near.find(({ cidr }) => containsPrefix(cidr, block.cidr))
+  if (around !== undefined) {
+    const others = near.filter((hole) => hole !== around)
+    return around.except
+      .filter((range) => prefixesOverlap(range, block.cidr))
+      .map((range) => (range.length > block.cidr.length ? range : block.cidr))
+      .flatMap((cidr) => addressesWithout({ cidr, except: block.except }, others))
+  }
+  const except = [...block.except, ...near.flatMap((hole) => subtractPrefixes(hole.cidr, hole.except))]
+  return subtractPrefixes(block.cidr, except).length === 0 ? [] : [canonicalBlock({ cidr: block.cidr, except })]
 }
 
 /** Keeps each exception once, and only if it is inside the block and outside every other exception. */
 function canonicalBlock({ cidr, except }: AddressBlock): AddressBlock {
   const kept: Prefix[] = []
-  for (const range of except.toSorted((first, second) => first.length - second.length))
-    if (containsPrefix(cidr, range) && !kept.some((wider) => containsPrefix(wider, range))) kept.push(range)
+  // In this order, a range follows the widest one around it, with only other parts of that one between them.
+  for (const range of except.filter((one) => containsPrefix(cidr, one)).sort(comparePrefixes)) {
+    const last = kept.at(-1)
+    if (last === undefined || !containsPrefix(last, range)) kept.push(range)
+  }
   return { cidr, except: kept }
 }

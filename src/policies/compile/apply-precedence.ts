@@ -4,14 +4,15 @@
  * Where no policy can express the difference, the rule stays whole, and the review reports the conflict.
  */
 
+import { groupBy } from '#base/group-by'
 import { compareText } from '#base/text'
-import type { Access, AccessEnd, AddressBlock } from '#policies/access/access'
+import type { Access, AccessEnd, AccessPort, AddressBlock } from '#policies/access/access'
 import { accessIn, blocksOf, peerSideOf, subjectSideOf } from '#policies/access/access'
 import type { AccessLine, LineSide } from '#policies/access/access-line'
 import { deniesSet, isNamedByPerson } from '#policies/access/access-line'
 import { printAccessSet } from '#policies/access/access-text'
 import { containsEnd, containsPorts, isSameEnd, isStrictlyWithin } from '#policies/access/beyond'
-import { isOneAddress } from '#policies/access/index-access'
+import { indexAccess, isOneAddress } from '#policies/access/index-access'
 import { isLinkLocalBesidePublic, sharesAddresses, sharesPorts } from '#policies/access/overlap'
 import { addressesWithout, portsWithout } from '#policies/access/subtract-access'
 import { asMemberOf } from '#policies/access/subtract-pods'
@@ -29,37 +30,79 @@ export function applyPrecedence(forms: readonly RuleForm[], denials: readonly Ac
   const effective = new Set<AccessLine>()
   const cut: RuleForm[] = []
   if (denials.length === 0) return { kept: forms, cut, effective }
-  // The result must not depend on the order of the lines.
-  const sorted = denials.toSorted((first, second) => compareText(printAccessSet(first), printAccessSet(second)))
+  const denialsNear = indexDenials(denials)
   const kept = forms.flatMap((form) => {
-    const applying = sorted.filter((denial) => !isUnchanged(form, subtractDenial(form, denial)))
-    if (applying.length === 0) return form
+    const losses = denialsNear(form).flatMap((denial) => lossOf(form, denial) ?? [])
+    if (losses.length === 0) return form
     cut.push(form)
-    for (const denial of applying) if (!isStrictlyWithin(form, accessIn(denial))) effective.add(denial)
-    return applying.reduce<readonly RuleForm[]>(
-      (rest, denial) => rest.flatMap((part) => subtractDenial(part, denial, form)),
-      [form],
-    )
+    for (const { denial } of losses) if (!isStrictlyWithin(form, accessIn(denial))) effective.add(denial)
+    return remainsOf(form, losses)
   })
   return { kept, cut, effective }
 }
 
-function isUnchanged(form: RuleForm, rest: readonly RuleForm[]): boolean {
-  return rest.length === 1 && rest[0] === form
+/** Returns a lookup of the denials that can take something from a form. The result must not depend on the order of the lines. */
+function indexDenials(denials: readonly AccessLine[]): (form: RuleForm) => readonly AccessLine[] {
+  const sorted = denials
+    .map((denial) => ({ denial, text: printAccessSet(denial) }))
+    .sort((first, second) => compareText(first.text, second.text))
+    .map(({ denial }) => denial)
+  const ranks = new Map(sorted.map((denial, rank) => [denial, rank]))
+  const byId = groupBy(sorted, ({ id }) => id)
+  const candidatesOf = indexAccess(
+    sorted.flatMap((denial) => accessIn(denial).map((access) => ({ ...access, denial }))),
+  )
+  return (form) => {
+    // The form of a group is wider than the denials of its members, and the index finds only those around it.
+    if (form.grouped.length > 0) return sorted
+    const near = new Set([
+      ...(byId.get(form.permits[0].facts.id) ?? []),
+      ...candidatesOf(form).map(({ denial }) => denial),
+    ])
+    return [...near].sort((first, second) => (ranks.get(first) ?? 0) - (ranks.get(second) ?? 0))
+  }
 }
 
-/** `part` is what other denials have left of the form `whole`. */
-function subtractDenial(part: RuleForm, denial: AccessLine, whole = part): readonly RuleForm[] {
-  const [{ facts }] = part.permits
+/** What one denial takes from a form: some of its ports, or some addresses of its peer. */
+type Loss = {
+  readonly denial: AccessLine
+  readonly ports: readonly AccessPort[]
+  readonly blocks: readonly AddressBlock[]
+}
+
+function lossOf(form: RuleForm, denial: AccessLine): Loss | undefined {
+  const [{ facts }] = form.permits
   // A merge can keep both answers to one question.
-  if (facts.id === denial.id) return []
-  if (!sharesPorts(part.ports, denial.ports) || !hasEnd(part, denial, subjectSideOf(part))) return [part]
-  if (!canLose(whole, denial)) return [part]
-  if (!hasEnd(whole, denial, peerSideOf(part)) && !isOfGroupForEveryone(whole, denial))
-    return withoutAddresses(part, denial)
+  if (facts.id === denial.id) return { denial, ports: form.ports, blocks: [] }
+  if (!sharesPorts(form.ports, denial.ports) || !hasEnd(form, denial, subjectSideOf(form))) return undefined
+  if (!canLose(form, denial)) return undefined
+  if (!hasEnd(form, denial, peerSideOf(form)) && !isOfGroupForEveryone(form, denial))
+    return lossOfAddresses(form, denial)
   // A pattern says that each of its pods and ports must work, so it conflicts with this denial.
-  if (facts.by === 'pattern') return [part]
-  return portsWithout(part.ports, denial.ports).map((port) => ({ ...part, ports: [port] }))
+  return facts.by === 'pattern' ? undefined : { denial, ports: denial.ports, blocks: [] }
+}
+
+/** An exception holds for every port of its rule, so a block keeps its addresses if the denial lacks one of those ports. */
+function lossOfAddresses(form: RuleForm, denial: AccessLine): Loss | undefined {
+  const side = peerSideOf(form)
+  if (form[side].kind !== 'range' || !containsPorts(denial.ports, form.ports)) return undefined
+  const blocks = deniedBlocksOf(denial, side).filter((hole) => sharesAddresses(form[side], { kind: 'range', ...hole }))
+  return blocks.length === 0 ? undefined : { denial, ports: [], blocks }
+}
+
+function remainsOf(form: RuleForm, losses: readonly Loss[]): readonly RuleForm[] {
+  const side = peerSideOf(form)
+  const peer = form[side]
+  const holes = losses.flatMap(({ blocks }) => blocks)
+  const peers: readonly AccessEnd[] =
+    peer.kind === 'range' && holes.length > 0
+      ? addressesWithout(peer, holes).map((block) => ({ ...block, kind: 'range' }))
+      : [peer]
+  const ports = portsWithout(
+    form.ports,
+    losses.flatMap((loss) => loss.ports),
+  )
+  return ports.flatMap((port) => peers.map((end) => ({ ...form, [side]: end, ports: [port] })))
 }
 
 /** A rule without peers takes no exception, so that of a group loses the ports on which a member is denied a set of peers. */
@@ -100,17 +143,6 @@ function hasEnd(form: RuleForm, denial: AccessLine, side: LineSide): boolean {
 
 function endsAt({ clients, servers }: AccessLine, side: LineSide): readonly AccessEnd[] {
   return side === 'client' ? clients : servers
-}
-
-/** An exception holds for every port of its rule, so a block keeps its addresses if the denial lacks one of those ports. */
-function withoutAddresses(form: RuleForm, denial: AccessLine): readonly RuleForm[] {
-  const side = peerSideOf(form)
-  const peer = form[side]
-  const holes = deniedBlocksOf(denial, side).filter((hole) => sharesAddresses(peer, { kind: 'range', ...hole }))
-  if (peer.kind !== 'range' || holes.length === 0 || !containsPorts(denial.ports, form.ports)) return [form]
-  return holes
-    .reduce<readonly AddressBlock[]>((rest, hole) => rest.flatMap((block) => addressesWithout(block, hole)), [peer])
-    .map((block) => ({ ...form, [side]: { ...block, kind: 'range' } }))
 }
 
 /** A name and the nodes can move, so their present addresses stay inside a block. */

@@ -1,6 +1,7 @@
 /** Computes the rules of one namespace from its stored lines. It reads no flow, pod or file. */
 
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { subtractPrefixes } from '#base/subtract-prefixes'
 import { peerSideOf } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
@@ -26,6 +27,17 @@ export type Compilation = {
 
 /** The result depends on the order of the lines only in the order of its maps. */
 export function compile({ permits, notes }: NamespaceLines, platform: CompilePlatform): Compilation {
+  return compiled(permits)(notes)(platform)
+}
+
+/** One write needs the rules of the same lines to compare, to print and to check them. */
+const compiled = memoize((permits: NamespaceLines['permits']) =>
+  memoize((notes: NamespaceLines['notes']) =>
+    memoize((platform: CompilePlatform) => compileLines({ permits, notes }, platform)),
+  ),
+)
+
+function compileLines({ permits, notes }: NamespaceLines, platform: CompilePlatform): Compilation {
   const forms = permits.flatMap((permit) => formsOfPermit(permit, platform))
   const { kept, cut, effective } = applyPrecedence(
     forms,

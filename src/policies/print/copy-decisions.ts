@@ -4,6 +4,8 @@ import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { isGlob, matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { pluralize } from '#base/text'
+import { badRequest } from '#diagnosis/context/query-error'
 import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
 import { decisionsAnnotation } from '#objects/model/policy-kinds'
@@ -40,6 +42,8 @@ export type Copy = {
   readonly text: string
   /** The number of lines that do not fit. */
   readonly omitted: number
+  /** Set if a denial or a guarantee is among them, which then raises no alert. */
+  readonly lacksDenial: boolean
 }
 
 /**
@@ -82,7 +86,7 @@ export function copyOf(copying: Copying, namespace: string, input: NamespaceInpu
     .filter((denial) => connectsTo(denial, namespace))
     .flatMap((denial) => sparedLinesOf(copying.decisions, denial, copying.findSet))
     .map((set) => printDecision(acceptanceOfSpared(set)))
-  if (guarantees.length + decided.length === 0) return { text: '', omitted: 0 }
+  if (guarantees.length + decided.length === 0) return { text: '', omitted: 0, lacksDenial: false }
   // The ids and the ends of the other lines depend on these.
   const stated = [
     ...[...ownPatterns, ...exceptions].map(printWithoutReason),
@@ -134,19 +138,31 @@ function isUnexcepted(copying: Copying, stated: StatedPattern): boolean {
   )
 }
 
-/** Returns a copy with all of `required`, and with as many `others` as fit. It is empty if not even those fit. */
+/** Returns a copy with all of `required`, and with as many `others` as fit, denials first. It is empty if not even those fit. */
 function fitLines(required: readonly string[], others: readonly string[]): Copy {
   // Helm and Flux would expand these characters in a description.
   const escaped = (lines: readonly string[]): readonly string[] =>
     [...new Set(lines)].sort().map((line) => `${line.replaceAll(/[{$](?=\{)/g, '$& ')}\n`)
-  const [first, rest] = [escaped(required), escaped(others)]
+  const isDenial = (line: string): boolean => line.startsWith('deny ')
+  const [first, denials] = [escaped(required), escaped(others.filter(isDenial))]
+  const rest = [...denials, ...escaped(others.filter((line) => !isDenial(line)))]
   let room = maxCopyBytes - utf8ToBytes(first.join('')).length
-  if (room < 0) return { text: '', omitted: first.length + rest.length }
+  if (room < 0)
+    return { text: '', omitted: first.length + rest.length, lacksDenial: [...first, ...denials].some(isDenial) }
   const fitting = rest.filter((line) => {
     room -= utf8ToBytes(line).length
     return room >= 0
   })
-  return { text: [...first, ...fitting].sort().join(''), omitted: rest.length - fitting.length }
+  const text = [...first, ...fitting].sort().join('')
+  return { text, omitted: rest.length - fitting.length, lacksDenial: fitting.length < denials.length }
+}
+
+/** Throws if a cluster would raise no alert for a denial or a guarantee of a namespace. */
+export function rejectOverfullCopy(namespace: string, { lacksDenial, omitted }: Copy): void {
+  if (lacksDenial)
+    throw badRequest(
+      `no file was changed, because the denials of ${namespace} exceed the ${maxCopyBytes} bytes of the annotation ${decisionsAnnotation} by ${pluralize(omitted, 'entry', 'entries')}, and the cluster would raise no alert for those\nReplace many deny lines by a wider one or by a guarantee, or delete those that you no longer need.`,
+    )
 }
 
 /** An acceptance stores only its id and this description. The namespace need not be in the review. */

@@ -1,9 +1,9 @@
 /** The one form and order in which the ends and ports of rules are printed, so that equal access has equal text. */
 
 import { distinctValues } from '#base/distinct-values'
-import { ipToBigint, printIp } from '#base/ip'
+import { printIp } from '#base/ip'
 import { sortedJson } from '#base/json'
-import { type Prefix, printPrefix } from '#base/prefix'
+import { comparePrefixes, printPrefix } from '#base/prefix'
 import { compareText } from '#base/text'
 import type { LabelSelector } from '#objects/model/selector'
 import type { AccessEnd, AccessPort } from '#policies/access/access'
@@ -48,11 +48,6 @@ export function orderOfEnds(ends: readonly AccessEnd[]): string {
   const only = Object.keys(namespaces.matchLabels).length === 1 ? namespaceOfEnd(end) : undefined
   const expressions = pods.matchExpressions.map(({ key, operator, values }) => ` ${key} ${operator} ${values}`)
   return `sel:${only ?? anyNamespace + labelsText(namespaces.matchLabels)}:${labelsText(pods.matchLabels)}${expressions.join('')}`
-}
-
-function comparePrefixes(first: Prefix, second: Prefix): number {
-  const difference = ipToBigint(first.ip) - ipToBigint(second.ip)
-  return compareText(first.ip.family, second.ip.family) || Number(difference) || first.length - second.length
 }
 
 /** Returns the selector in one form: sorted, and with each requirement for a single value as a label. */

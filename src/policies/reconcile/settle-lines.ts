@@ -15,6 +15,7 @@ import { answering, meetsDenial } from '#policies/store/answers'
 import type { DecisionStore, StoredFile } from '#policies/store/decision-store'
 import { inheritedFilesOf, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import type { Decisions } from '#policies/store/decisions'
+import { patternWithId } from '#policies/store/decisions'
 import { decisionsOfWorkspace } from '#policies/store/join-decisions'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import { linesOfStated } from '#policies/store/lines/expand-stated'
@@ -69,7 +70,7 @@ function isDeniedAtClient(decisions: Decisions, id: string, waitId: string): boo
 
 /** False if a person has deleted the line from which a directory has inherited a pattern, or for which it has further rules. */
 export function isPatternStated(workspace: Workspace, id: string): boolean {
-  const stated = knownDecisions(workspace).patterns.find((one) => one.id === id)
+  const stated = patternWithId(knownDecisions(workspace), id)
   if (stated === undefined || !stated.isInherited) return stated !== undefined
   const named = podEndsOf(stated.pattern).flatMap(({ namespace }) => (isGlob(namespace) ? [] : namespace))
   return !(named.length > 0

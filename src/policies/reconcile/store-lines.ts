@@ -94,7 +94,8 @@ function withInherited(
   { patterns }: Decisions,
 ): readonly StatedPattern[] {
   const ids = new Set(lines.map(({ id }) => id))
-  const inherited = patterns.filter(({ id }) => ids.has(id) && !own.some((stated) => stated.id === id))
+  for (const { id } of own) ids.delete(id)
+  const inherited = patterns.filter(({ id }) => ids.has(id))
   return [...own, ...inherited.map((stated) => ({ ...stated, replaces: undefined, isInherited: true }))]
 }
 

@@ -19,7 +19,7 @@ import { uncopiedId, uncopiedItems } from '#policies/items/codes/decisions-uncop
 import type { Choices } from '#policies/plans/choose-items'
 import { reasonsOf } from '#policies/plans/choose-items'
 import type { Copy } from '#policies/print/copy-decisions'
-import { carrierOf, copyOf, hasSameLines } from '#policies/print/copy-decisions'
+import { carrierOf, copyOf, hasSameLines, rejectOverfullCopy } from '#policies/print/copy-decisions'
 import { writeCopy } from '#policies/print/write-copy'
 import { editPolicies } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -39,6 +39,7 @@ type CopyState = {
   /** Empty if the carrier has no copy. */
   readonly written: string
   readonly wanted: string
+  readonly copy: Copy
 }
 
 /** `decide` takes the choices about the other items. `given` has the files before the command. */
@@ -63,9 +64,11 @@ export function keepCopiesCurrent(
     written !== '' || (appliedCarrierOf(applied, carrier)?.uid !== undefined && affectsAlerts(wanted))
   const hasDecided = edited.paths.size > 0
   // With -n, a decision can also concern the namespace at its other end.
-  const outdated = [...(hasDecided ? edited.workspace.keys() : after.judged)]
-    .flatMap((namespace) => copyStateOf(after, namespace) ?? [])
-    .filter(({ written, wanted }) => !hasSameLines(written, wanted))
+  const states = [...(hasDecided ? edited.workspace.keys() : after.judged)].flatMap(
+    (namespace) => copyStateOf(after, namespace) ?? [],
+  )
+  for (const { namespace, copy } of states) if (edited.paths.has(namespace)) rejectOverfullCopy(namespace, copy)
+  const outdated = states.filter(({ written, wanted }) => !hasSameLines(written, wanted))
   const isListed = (state: CopyState): boolean => after.judged.has(state.namespace) && isMissed(state)
   const isDue = (state: CopyState): boolean => {
     const { namespace } = state
@@ -88,6 +91,7 @@ export function keepCopiesCurrent(
     ...outcome.items,
     ...uncopiedItems(namesOf(missing), namesOf(left.filter(({ written }) => written !== ''))),
   ]
+  for (const { namespace, copy } of due.values()) rejectOverfullCopy(namespace, copy)
   if (due.size === 0) return { ...outcome, items }
   const { workspace } = editPolicies(after.workspace, due.keys(), (view, edits) => {
     const state = due.get(view.namespace)
@@ -101,13 +105,14 @@ function copyStateOf(assessment: ClusterAssessment, namespace: string): CopyStat
   const carrier = input && carrierOf(parseInput(namespace, input), namespace)
   if (input === undefined || carrier === undefined) return undefined
   const written = carrier.annotations[decisionsAnnotation] ?? ''
-  const { text } = copyInCluster(assessment, namespace, input)
+  const copy = copyInCluster(assessment, namespace, input)
+  const { text } = copy
   // The copy of 0.11.0 has further guarantees. It stays until a decision changes it.
   const isOlder =
     written !== '' &&
     !hasSameLines(written, text) &&
     hasSameLines(written, copyInCluster(assessment, namespace, input, true).text)
-  return { namespace, carrier, written, wanted: isOlder ? written : text }
+  return { namespace, carrier, written, wanted: isOlder ? written : text, copy }
 }
 
 function copyInCluster(

@@ -11,7 +11,7 @@ import { allowedBy } from '#policies/access/access-line'
 import { printAccess } from '#policies/access/access-text'
 import { gate } from '#policies/final/gate'
 import { findAdmittedDenial } from '#policies/final/gate-denials'
-import { carrierOf, copyOf, hasSameLines } from '#policies/print/copy-decisions'
+import { carrierOf, copyOf, hasSameLines, rejectOverfullCopy } from '#policies/print/copy-decisions'
 import { writeCopy } from '#policies/print/write-copy'
 import type { Edits } from '#policies/reconcile/edit-policy'
 import { editPolicies, rejectTemplates } from '#policies/reconcile/edit-workspace'
@@ -91,7 +91,7 @@ function rejectUnchosenRules(
 }
 
 /** Returns the namespaces whose default deny has another copy of the decisions than their files. */
-export function outdatedCopiesOf(
+function outdatedCopiesOf(
   workspace: Workspace,
   namespaces: readonly string[],
 ): ReadonlyMap<string, { readonly carrier: Meta; readonly text: string }> {
@@ -102,7 +102,9 @@ export function outdatedCopiesOf(
       const carrier = input && carrierOf(parseInput(namespace, input), namespace)
       if (input === undefined || carrier === undefined) return []
       const written = carrier.annotations[decisionsAnnotation] ?? ''
-      const { text } = copyOf(copying, namespace, input)
+      const copy = copyOf(copying, namespace, input)
+      rejectOverfullCopy(namespace, copy)
+      const { text } = copy
       // The copy of 0.11.0 has further guarantees. It stays until a decision changes it.
       const isCurrent =
         hasSameLines(written, text) || hasSameLines(written, copyOf(copying, namespace, input, true).text)

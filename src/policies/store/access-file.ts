@@ -242,13 +242,13 @@ type Limit = (combinations: number, place: string) => void
 
 /** A line stands for each of its clients with each of its servers and ports, so a short file could exhaust the memory. */
 function limitCombinations(): Limit {
-  const maxCombinations = 500_000
+  const maxCombinations = 100_000
   let sum = 0
   return (combinations, place) => {
     sum += combinations
     if (sum > maxCombinations)
       throw badRequest(
-        `${place}: with this line, the file has more than ${maxCombinations} combinations of a client, a server and a port; restore it from version control`,
+        `${place}: with this line, the file has more than ${maxCombinations} combinations of a client, a server and a port; name pods by a label in place of a long list, or give each namespace a directory`,
       )
   }
 }

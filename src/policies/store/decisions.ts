@@ -2,6 +2,7 @@
 
 import { editDistance } from '#base/closest-name'
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { Period } from '#flows/directory'
 import type { Instant } from '#flows/instant'
@@ -151,3 +152,9 @@ export const noDecisions = indexDecisions([])
 
 /** The connection of a denial or a wait. One that the running command denies has no id yet. */
 export type StoredConnection = DecidedConnection & { readonly id?: string }
+
+export function patternWithId({ patterns }: Pick<Decisions, 'patterns'>, id: string): StatedPattern | undefined {
+  return patternsById(patterns).get(id)?.[0]
+}
+
+const patternsById = memoize((patterns: readonly StatedPattern[]) => groupBy(patterns, ({ id }) => id))
