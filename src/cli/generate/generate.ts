@@ -162,6 +162,8 @@ function summaryOf({ policies, proof, declared, findings, period }: GenerateResu
   const omitted = findings.some(({ code }) => code === 'generate.recycled-ip')
     ? '; the connections of the recycled IPs above are not counted, and are denied'
     : ''
+  const unexplained = findings.filter(({ code }) => code === 'generate.unexplained').length
+  const leftOut = unexplained === 0 ? '' : `; ${pluralize(unexplained, 'unexplained connection')} left out`
   const recorded = period === undefined ? '' : `Recorded ${printPeriod(period)}\n`
-  return `${recorded}${pluralize(policies.length, 'policy', 'policies')}, checked against ${checks.join('; and ')}${omitted}`
+  return `${recorded}${pluralize(policies.length, 'policy', 'policies')}, checked against ${checks.join('; and ')}${omitted}${leftOut}`
 }

@@ -78,12 +78,7 @@ export function createBlockFinder(context: Context, collect: () => Evidence): Bl
       stated && { connection, guarantee: stated.text, reason: stated.reason ?? null, place: stated.places[0] ?? '' }
     )
   }
-  const ofPair: BlockFinder['ofPair'] = (pair) => {
-    const [source, target] = [endOfEndpoint(sources, pair.source), endOfEndpoint(sources, pair.target)]
-    const need = addNeed(new Map(), { ...pair, source, target })
-    need.uses.push({ pair, lastSeen: 0 })
-    return ofNeed(need)
-  }
+  const ofPair: BlockFinder['ofPair'] = (pair) => ofNeed(needOfPair(sources, pair))
   return {
     ofNeed,
     ofPair,
@@ -97,6 +92,14 @@ export function createBlockFinder(context: Context, collect: () => Evidence): Bl
       return [...needs.values()].map(ofNeed).find(Boolean)
     },
   }
+}
+
+/** Returns a need with only this pair. It has the key of the recorded need that the pair belongs to. */
+export function needOfPair(sources: NeedSources, pair: EndpointPair): Need {
+  const [source, target] = [endOfEndpoint(sources, pair.source), endOfEndpoint(sources, pair.target)]
+  const need = addNeed(new Map(), { ...pair, source, target })
+  need.uses.push({ pair, lastSeen: 0 })
+  return need
 }
 
 function endOfEndpoint(sources: NeedSources, end: AuditEndpoint): End {

@@ -161,9 +161,14 @@ export const generateFindings = {
     meaning: 'The draft replaces an applied policy, and no connection needs one of its rules.',
     fix: 'Keep the rule unless you know that nothing needs it.',
   },
+  'generate.unexplained': {
+    severity: 'error',
+    meaning: 'A recorded connection is new, rare or mostly fails, and nothing explains it. It gets no rule.',
+    fix: 'If it is wanted, add its rule to the draft, or decide it with portolan policy review.',
+  },
   'generate.unusual-connection': {
     severity: 'warning',
-    meaning: 'The drafts allow connections that are new or rare, which an intruder can have made.',
+    meaning: 'The drafts allow connections that have stopped, or that began with a new workload.',
     fix: 'Delete the rule of each unwanted one, or decide them with portolan policy review.',
   },
   'generate.needs-wider-rule': {

@@ -1,4 +1,4 @@
-/** Keeps the connections that the user has blocked out of a draft, and reports what the draft does to them. */
+/** Keeps the blocked and the unexplained connections out of a draft, and reports what the draft does to them. */
 
 import type { Finding } from '#base/finding'
 import type { Context } from '#diagnosis/context/context'
@@ -12,10 +12,14 @@ import {
 } from '#network/policy/audit/evaluate-flow'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import type { Evidence } from '#policies/assessment/collect-evidence'
 import type { BlockFinder, IntendedBlock } from '#policies/assessment/find-block'
+import { needOfPair } from '#policies/assessment/find-block'
 import { generateFinding } from '#policies/findings/generate-findings'
 import type { GenerationResult } from '#policies/generate/generate-policies'
+import { needSourcesOf } from '#policies/needs/build-needs'
 import { trafficOfDeclared } from '#policies/needs/declared-traffic'
+import type { Need } from '#policies/needs/need'
 import { withoutPolicies } from '#policies/record/flow-engine'
 import { collectedConnections, type FlowCollector, type ObservedConnection } from '#policies/record/gather-flows'
 import { wordBlock } from './intended-block'
@@ -38,11 +42,34 @@ export function withholdBlocked(
       : undefined
     if (block === undefined) continue
     blocked.set(fact, block)
-    fact.isAllowed = false
-    fact.mayBeDenied = true
-    fact.isBlockedOnPurpose = true
+    withhold(fact)
   }
   return blocked
+}
+
+/** Marks the connections of these needs as denied, so that they get no rule. */
+export function withholdNeeds(
+  context: Context,
+  collector: FlowCollector,
+  evidence: Evidence,
+  needs: ReadonlySet<Need>,
+): void {
+  if (needs.size === 0) return
+  const { ends } = collector
+  const keys = new Set([...needs].map(({ key }) => key))
+  const sources = needSourcesOf(context, evidence)
+  const evaluator = createFlowEvaluator(preparedPoliciesOf(withoutPolicies(context)).base, ends.index, ends)
+  for (const fact of collectedConnections(collector)) {
+    const pairs = fact.isAllowed ? endpointPairsOfConnection(evaluator, fact) : []
+    // A call to a Service stays if it is usual for one of the backends.
+    if (pairs.length > 0 && pairs.every((pair) => keys.has(needOfPair(sources, pair).key))) withhold(fact)
+  }
+}
+
+function withhold(fact: ObservedConnection): void {
+  fact.isAllowed = false
+  fact.mayBeDenied = true
+  fact.isBlockedOnPurpose = true
 }
 
 /** The findings about the withheld connections whose client or server has a draft. */

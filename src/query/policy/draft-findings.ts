@@ -7,36 +7,65 @@ import type { Evidence } from '#policies/assessment/collect-evidence'
 import type { BlockFinder } from '#policies/assessment/find-block'
 import { generateFinding } from '#policies/findings/generate-findings'
 import type { GenerationResult } from '#policies/generate/generate-policies'
-import { type ClusterNeeds, hasWorked, homeOf, isCurrent, type Need, needTitle, ownersOf } from '#policies/needs/need'
-import { findIrregularity, isTooShort } from '#policies/needs/routine'
+import {
+  type ClusterNeeds,
+  hasWorked,
+  homeOf,
+  isCurrent,
+  isDeclared,
+  type Need,
+  needTitle,
+  ownersOf,
+} from '#policies/needs/need'
+import type { Irregularity } from '#policies/needs/routine'
+import { findIrregularity, isTooShort, lacksExplanation } from '#policies/needs/routine'
 import { createLedger } from '#policies/standing/ledger'
 import { wordIrregularity } from '#policies/words/fact-words'
 
 const maxNamed = 10
 
-/** A draft allows every recorded connection that no decision forbids, also that of an intruder. */
-export function reportUnusual(
-  evidence: Evidence,
-  needs: ClusterNeeds,
-  { policies }: GenerationResult,
-  finder: BlockFinder | undefined,
-): readonly Finding[] {
-  const drafted = new Set(policies.map(({ namespace, target }) => `${namespace}/${target.kind}/${target.name}`))
-  const unusual = new Map<Need, string>()
-  for (const namespace of new Set(policies.map((policy) => policy.namespace))) {
+/** The recorded connections that are not usual, each with the reason. A record that is too short to tell has none. */
+export type UnusualNeeds = ReadonlyMap<Need, Irregularity>
+
+export function findUnusual(evidence: Evidence, needs: ClusterNeeds, finder: BlockFinder | undefined): UnusualNeeds {
+  const unusual = new Map<Need, Irregularity>()
+  for (const namespace of evidence.namespaces) {
     const routine = { namespace, clusterNeeds: needs, namespaces: evidence.namespaces, ...evidence.recordOf(namespace) }
     for (const need of isTooShort(routine) ? [] : (needs.byNamespace.get(namespace) ?? [])) {
-      const isDrafted = ownersOf(need).some((owner) => owner.namespace === namespace && drafted.has(owner.key))
-      if (!isDrafted || !hasWorked(need) || need.uses.length === 0 || need.bundle?.widening) continue
-      if (finder?.ofNeed(need) !== undefined) continue
+      if (!hasWorked(need) || need.uses.length === 0 || need.bundle?.widening) continue
+      if (finder?.ofNeed(need) !== undefined || lacksExplanation(unusual.get(need))) continue
       const irregularity = findIrregularity(routine, need, homeOf(need) !== namespace)
-      if (irregularity !== undefined) unusual.set(need, `${needTitle(need)} (${wordIrregularity(irregularity.code)})`)
+      if (irregularity !== undefined) unusual.set(need, irregularity)
     }
   }
-  if (unusual.size === 0) return []
+  return unusual
+}
+
+/** Returns those that the review lists as unexplained. They get no rule, because an intruder is recorded too. */
+export function unexplainedAmong(unusual: UnusualNeeds): ReadonlySet<Need> {
+  return new Set([...unusual].flatMap(([need, why]) => (lacksExplanation(why) && !isDeclared(need) ? need : [])))
+}
+
+/** Reports the unusual connections whose client or server has a draft. */
+export function reportUnusual(unusual: UnusualNeeds, { policies }: GenerationResult): readonly Finding[] {
+  const drafted = new Set(policies.map(({ namespace, target }) => `${namespace}/${target.kind}/${target.name}`))
+  const unexplained = unexplainedAmong(unusual)
+  const titlesOf = (isUnexplained: boolean): readonly string[] =>
+    [...unusual]
+      .filter(([need]) => unexplained.has(need) === isUnexplained && ownersOf(need).some(({ key }) => drafted.has(key)))
+      .map(([need, { code }]) => `${needTitle(need)} (${wordIrregularity(code)})`)
+  const leftOut = titlesOf(true).map((title) =>
+    generateFinding('generate.unexplained', {
+      message: `${title} gets no rule, because an intruder can have made it`,
+      hint: 'if the connection is wanted, add its rule, or decide it with portolan policy review',
+    }),
+  )
+  const allowed = titlesOf(false)
+  if (allowed.length === 0) return leftOut
   return [
+    ...leftOut,
     generateFinding('generate.unusual-connection', {
-      message: `the drafts allow ${pluralize(unusual.size, 'unusual connection')}, which an intruder can have made: ${joinWithLimit([...unusual.values()], maxNamed)}`,
+      message: `the drafts allow ${pluralize(allowed.length, 'unusual connection')}: ${joinWithLimit(allowed, maxNamed)}`,
       hint: 'delete the rule of each unwanted one, or decide them with portolan policy review',
     }),
   ]

@@ -37,6 +37,7 @@ import { type GeneratedPolicy, type GenerationResult, generatePolicies } from '#
 import type { PolicyVerification } from '#policies/generate/verify-policies'
 import { buildNeeds } from '#policies/needs/build-needs'
 import { declaredTraffic } from '#policies/needs/declared-traffic'
+import type { Need } from '#policies/needs/need'
 import { isCurrent } from '#policies/needs/need'
 import { withCilium, withEngineOfFlows, withOnlyPolicies } from '#policies/record/flow-engine'
 import type { FlowQuery } from '#policies/record/flow-query'
@@ -47,8 +48,15 @@ import { clusterOptionsOf } from '#policies/rules/cluster-options'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import type { MergeMode } from '#policies/rules/merge-rules'
 import { type DeclaredVerification, verifyDeclared } from '#policies/standing/verify-declared'
-import { blockFinding, reportWithheld, unlessBlocked, unmergedFinding, withholdBlocked } from './draft-blocks'
-import { reportChanging, reportUnusual } from './draft-findings'
+import {
+  blockFinding,
+  reportWithheld,
+  unlessBlocked,
+  unmergedFinding,
+  withholdBlocked,
+  withholdNeeds,
+} from './draft-blocks'
+import { findUnusual, reportChanging, reportUnusual, unexplainedAmong } from './draft-findings'
 
 export type GenerateRequest = {
   readonly kind: PolicyKind
@@ -113,6 +121,11 @@ export function queryGenerate(
       const needs = buildNeeds(request.kind === 'ciliumnetworkpolicy' ? withCilium(context) : context, evidence)
       const finder = createBlockFinder(context, () => evidence)
       const withheld = withholdBlocked(context, collector, finder)
+      const unusual = findUnusual(evidence, needs, finder)
+      const unexplained = unexplainedAmong(unusual)
+      withholdNeeds(context, collector, evidence, unexplained)
+      const isAllowed = (need: Need): boolean =>
+        isCurrent(need) && !finder?.ofNeed(need) && ![need, need.standIn].some((one) => one && unexplained.has(one))
       const traffic = request.declared
         ? declaredTraffic(usesFqdns ? withCilium(context) : context, { usesFqdns, hasFlows: period !== undefined })
         : undefined
@@ -121,7 +134,7 @@ export function queryGenerate(
         ...clusterOptionsOf(context),
         kind: request.kind,
         choice,
-        needs: [...needs.all.values()].filter((need) => isCurrent(need) && !finder?.ofNeed(need)),
+        needs: [...needs.all.values()].filter(isAllowed),
         declared: traffic?.filter((one) => !finder?.ofDeclared(one)),
         allowsDns: request.allowDns === true || request.declared === true,
         usesFqdns,
@@ -153,7 +166,7 @@ export function queryGenerate(
         ...parseFindings.filter((finding) => !isCaptureGap(finding) || finding.object === undefined),
         ...(oneDirection === undefined ? [] : [generateFinding('generate.one-direction', { message: oneDirection })]),
         ...generated.findings,
-        ...reportUnusual(evidence, needs, generated, finder),
+        ...reportUnusual(unusual, generated),
         ...reportChanging(evidence, needs, generated),
         ...reportDropped(context, generated),
         ...reportUnmatched(generated),
@@ -169,6 +182,7 @@ export function queryGenerate(
         ),
       )
       const isBlind = findings.some(({ code }) => code === 'flows.not-captured')
+      const hasLeftOut = findings.some(({ code }) => code === 'generate.unexplained')
       return {
         result: {
           policies,
@@ -179,7 +193,7 @@ export function queryGenerate(
           coverage: coverageOf(context, gaps),
         },
         status:
-          proof.denied + (declared?.denied.length ?? 0) > 0 || proof.faults.length > 0
+          proof.denied + (declared?.denied.length ?? 0) > 0 || proof.faults.length > 0 || hasLeftOut
             ? 'failed'
             : gaps.length > 0 || isBlind
               ? 'unknown'
