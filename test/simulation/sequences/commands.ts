@@ -150,9 +150,7 @@ function decideInner({ cluster: { inner }, reviews }: Start, state: State, verb:
   const args = [`--${verb}`, id]
   const isListed = review.items.some(({ choices }) => choices.some((choice) => choice.args.join() === args.join()))
   const own = decided.lines.find(({ name }) => name === inner.title)
-  // The denial of a set ends the waits inside it, and their ids with them.
-  const isEndedWait = own?.verb === 'wait' && denialsOf(decided, inner.set[0]).some(({ edit }) => edit !== 'merged')
-  const isAllowed = own !== undefined && own.verb !== 'deny' && !isEndedWait
+  const isAllowed = own !== undefined && own.verb !== 'deny'
   const isUnknown = record === 'expired' && !(isAllowed && (verb === 'deny' || verb === 'remove'))
   const hasReason = {
     allow: own?.verb === 'deny' || overlaps(inner.set, decided.guaranteed),
@@ -168,7 +166,7 @@ function decideInner({ cluster: { inner }, reviews }: Start, state: State, verb:
   }
 }
 
-/** `--remove` of a recorded address also takes it out of the blocks of its workload. It leaves a pattern and a range of ports alone. */
+/** Rule 1: `--remove` of an address that the flows have names the blocks around it, unless they are stated. */
 function withoutAddress(decided: Decided, { record }: State, { set: [probe] }: TitledSet): Decided {
   const isBlocked = denialsOf(decided, probe).some(({ edit }) => !edit) && expectationOf(decided, probe) !== 'open'
   if (record === 'expired' || !probe.includes('.') || isBlocked) return decided
@@ -177,12 +175,13 @@ function withoutAddress(decided: Decided, { record }: State, { set: [probe] }: T
   return { ...decided, lines: decided.lines.map(cut) }
 }
 
-/** Rule 1: a command changes only the line that it names. */
+/** Rule 1: a command changes only the lines that it names. A denial names the waits inside its set. */
 export function withLine(decided: Decided, verb: Verb, { title, set }: TitledSet, by: Line['by'] = 'id'): Decided {
   const isOwn = (line: Line): boolean => line.name === title && !(verb === 'remove' && line.verb === 'deny')
   // A denial that a person has deleted ends once all of its set is allowed.
   const isEnded = (line: Line): boolean => line.edit === 'deleted' && verb === 'allow' && isInside(line.set, set)
-  const others = decided.lines.filter((line) => !isOwn(line) && !isEnded(line))
+  const isAnswered = (line: Line): boolean => verb === 'deny' && line.verb === 'wait' && isInside(line.set, set)
+  const others = decided.lines.filter((line) => !isOwn(line) && !isEnded(line) && !isAnswered(line))
   // An answer changes the verb of a line, and not its scope.
   const scope = verb === 'deny' ? undefined : decided.lines.find(isOwn)?.scope
   const added: Line[] = verb === 'remove' ? [] : [{ verb: verb === 'ask' ? 'wait' : verb, name: title, set, by, scope }]
@@ -196,7 +195,7 @@ export function withLine(decided: Decided, verb: Verb, { title, set }: TitledSet
   }
 }
 
-/** Without a record, nothing shows that the other member has the same call, so an unexplained one stays its member's. */
+/** Rule 2: an unexplained call keeps `scope=member`, unless the flows show that most members make it. */
 function stateGroup({ isUnexplained, record: { wide } }: SmallCluster, { decided, record }: State): Step {
   const isOwn = ({ name }: Line): boolean =>
     isUnexplained && record === 'expired' && decided.group.length === 0 && wide.some(({ title }) => title === name)
