@@ -128,8 +128,8 @@ describe('the other commands', () => {
     expect([(await run()).code, audit.code]).toEqual([3, 3])
   })
 
-  test('name the unusual connections that a draft allows', async () => {
+  test('name the unexplained connections that a draft leaves out', async () => {
     const { err } = await runWords(['generate', 'networkpolicy', '-n', 'shop', ...sample])
-    expect(err).toMatch(/2 unusual connections.*files\.example\.net:443.*shop\/db:5432/)
+    expect(err).toMatch(/files\.example\.net:443.*shop\/db:5432.*2 unexplained connections left out/s)
   })
 })

@@ -51,6 +51,13 @@ export function isTooShort({ period }: Pick<Routine, 'period'>): boolean {
   return period !== undefined && period.until - period.from < (minDays - 1) * dayMicros
 }
 
+/** True if the record has flows on too few days for any undeclared call to be usual, however far apart those days are. */
+export function hasTooFewDays({ all }: ClusterNeeds): boolean {
+  const recorded = new Set<number>()
+  for (const { facts } of all.values()) for (const { days } of facts) for (const day of days) recorded.add(day)
+  return recorded.size < minDays
+}
+
 /**
  * Returns the reason why a need is not usual, if there is one.
  * A usual need has recurred since the start of its client's record, is in each run of its job, or is declared and recorded.

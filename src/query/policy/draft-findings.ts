@@ -18,7 +18,7 @@ import {
   ownersOf,
 } from '#policies/needs/need'
 import type { Irregularity } from '#policies/needs/routine'
-import { findIrregularity, isTooShort, lacksExplanation } from '#policies/needs/routine'
+import { findIrregularity, hasTooFewDays, isTooShort, lacksExplanation } from '#policies/needs/routine'
 import { createLedger } from '#policies/standing/ledger'
 import { wordIrregularity } from '#policies/words/fact-words'
 
@@ -29,7 +29,7 @@ export type UnusualNeeds = ReadonlyMap<Need, Irregularity>
 
 export function findUnusual(evidence: Evidence, needs: ClusterNeeds, finder: BlockFinder | undefined): UnusualNeeds {
   const unusual = new Map<Need, Irregularity>()
-  for (const namespace of evidence.namespaces) {
+  for (const namespace of hasTooFewDays(needs) ? [] : evidence.namespaces) {
     const routine = { namespace, clusterNeeds: needs, namespaces: evidence.namespaces, ...evidence.recordOf(namespace) }
     for (const need of isTooShort(routine) ? [] : (needs.byNamespace.get(namespace) ?? [])) {
       if (!hasWorked(need) || need.uses.length === 0 || need.bundle?.widening) continue
