@@ -19,12 +19,15 @@ async function generate(kind: string, edit = (text: string) => text) {
   return { ...result, works }
 }
 
-test.each(['networkpolicy', 'ciliumnetworkpolicy'])('a %s leaves out an unexplained call, and lists it', async (kind) => {
-  const { code, out, err, works } = await generate(kind)
-  expect([code, await works('shop/deploy/api'), await works('shop/deploy/web')]).toEqual([1, true, false])
-  expect(err).toMatch(/files.example.net:443 .*generate.unexplained.*shop\/db:5432 .*generate.unexplained/s)
-  expect(out).not.toContain('files.example.net')
-})
+test.each(['networkpolicy', 'ciliumnetworkpolicy'])(
+  'a %s leaves out an unexplained call, and lists it',
+  async (kind) => {
+    const { code, out, err, works } = await generate(kind)
+    expect([code, await works('shop/deploy/api'), await works('shop/deploy/web')]).toEqual([1, true, false])
+    expect(err).toMatch(/files.example.net:443 .*generate.unexplained.*shop\/db:5432 .*generate.unexplained/s)
+    expect(out).not.toContain('files.example.net')
+  },
+)
 
 test('a record that is too short to tell gets a rule for every call', async () => {
   const { code, works } = await generate('networkpolicy', (text) => text.replaceAll(/2026-12-\d\d/g, '2026-12-15'))

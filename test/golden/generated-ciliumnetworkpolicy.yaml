@@ -40,7 +40,7 @@ metadata:
     app.kubernetes.io/managed-by: portolan
   annotations:
     portolan.dev/workload: StatefulSet/db
-    portolan.dev/observed-from: '2026-07-21T11:20:00Z'
+    portolan.dev/observed-from: '2026-07-22T03:00:02Z'
     portolan.dev/observed-until: '2026-07-23T18:59:41Z'
 spec:
   description: Recorded traffic of StatefulSet shop/db

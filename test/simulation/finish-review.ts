@@ -70,7 +70,9 @@ function liftGuarantees(session: Session): boolean {
       text
         .split('\n')
         .filter((line) => normalize(line.replace(/^never /, 'deny ')) !== normalize(`deny ${pattern}`))
-        .join('\n'),
+        .join('\n')
+        // A file without any line counts as lost.
+        .replace(/^\s*$/, 'format 3\n'),
     )
   }
   return broken.length > 0

@@ -42,6 +42,10 @@ export async function openPullRequest(session: Session, change: Change, random: 
   rmSync(session.path('policies'), { recursive: true })
   renameSync(session.path('head'), session.path('policies'))
   await session.refresh()
+  if (change.kind !== 'delete-file') return
+  // Until a deleted policy of Portolan's is restored, its namespace refuses every write.
+  await session.run('policy', 'compile', './policies', '--from', './objects.json')
+  await session.refresh()
 }
 
 function checkPassed(session: Session, before: Allows, after: Allows): void {

@@ -64,13 +64,13 @@ function indexDenials(denials: readonly AccessLine[]): (form: RuleForm) => reado
 }
 
 /** What one denial takes from a form: some of its ports, or some addresses of its peer. */
-type Loss = {
+type DeniedPart = {
   readonly denial: AccessLine
   readonly ports: readonly AccessPort[]
   readonly blocks: readonly AddressBlock[]
 }
 
-function lossOf(form: RuleForm, denial: AccessLine): Loss | undefined {
+function lossOf(form: RuleForm, denial: AccessLine): DeniedPart | undefined {
   const [{ facts }] = form.permits
   // A merge can keep both answers to one question.
   if (facts.id === denial.id) return { denial, ports: form.ports, blocks: [] }
@@ -83,14 +83,14 @@ function lossOf(form: RuleForm, denial: AccessLine): Loss | undefined {
 }
 
 /** An exception holds for every port of its rule, so a block keeps its addresses if the denial lacks one of those ports. */
-function lossOfAddresses(form: RuleForm, denial: AccessLine): Loss | undefined {
+function lossOfAddresses(form: RuleForm, denial: AccessLine): DeniedPart | undefined {
   const side = peerSideOf(form)
   if (form[side].kind !== 'range' || !containsPorts(denial.ports, form.ports)) return undefined
   const blocks = deniedBlocksOf(denial, side).filter((hole) => sharesAddresses(form[side], { kind: 'range', ...hole }))
   return blocks.length === 0 ? undefined : { denial, ports: [], blocks }
 }
 
-function remainsOf(form: RuleForm, losses: readonly Loss[]): readonly RuleForm[] {
+function remainsOf(form: RuleForm, losses: readonly DeniedPart[]): readonly RuleForm[] {
   const side = peerSideOf(form)
   const peer = form[side]
   const holes = losses.flatMap(({ blocks }) => blocks)
