@@ -67,10 +67,10 @@ function hasRow(file: StoredFile, { row, patterns, lines }: StoredRow): boolean 
   )
 }
 
-/** A person who lifts a guarantee deletes its line. A file without any line, or no file at all, is an accident. */
+/** A person who lifts a guarantee deletes its line. A file without even its header, or no file at all, is an accident. */
 function lostGuaranteesOf(workspace: Workspace): readonly FileProblem[] {
   const files = [...storeOf(workspace).values()].map(({ file }) => file)
-  const emptied = files.find(({ text }) => text !== undefined && !/^\s*[^\s#]/m.test(text))
+  const emptied = files.find(({ text }) => text?.trim() === '')
   if (emptied === undefined && files.some(({ text }) => text !== undefined)) return []
   const known = new Set(knownDecisions(workspace).patterns.map(({ id }) => id))
   return [...workspace].flatMap(([namespace, input]) => {
