@@ -12,15 +12,16 @@ export type ReadLine = (prompt: string) => Promise<string | undefined>
  * The terminal edits a line until Enter. Call `close` to let the process end.
  */
 export function openLineReader(io: Io): { readonly readLine: ReadLine; readonly close: () => Promise<void> } {
-  const input = Readable.from(io.stdin)
-  const lines = createInterface({ input, crlfDelay: Number.POSITIVE_INFINITY })[Symbol.asyncIterator]()
+  const input = io.stdin instanceof Readable ? io.stdin : Readable.from(io.stdin)
+  const reader = createInterface({ input, crlfDelay: Number.POSITIVE_INFINITY })
+  const lines = reader[Symbol.asyncIterator]()
   return {
     async readLine(prompt) {
       io.out(prompt)
       return (await lines.next()).value
     },
     async close() {
-      input.destroy()
+      reader.close()
     },
   }
 }
