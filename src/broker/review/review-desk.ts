@@ -8,7 +8,7 @@ import type { ReviewFiles, ScreenResult } from './open-inbox'
 export type ReviewDesk = {
   /** `readAt` is the time at which the record and the files were read. */
   readonly screen: (request: ClusterReviewRequest) => Promise<ScreenResult & { readonly readAt: string }>
-  /** `archive` has the whole directory as a tar.gz file in base64, unless the desk can write. */
+  /** `archive` has the loaded files with their changes as a tar.gz file in base64, unless the desk can write. */
   readonly files: (request: ClusterReviewRequest) => Promise<ReviewFiles & { readonly archive?: string }>
   readonly access: (request: ClusterReviewRequest, question: AccessQuestion) => Promise<OpenAccess>
   readonly preview: (request: ClusterReviewRequest, question: ChangeQuestion) => Promise<ChangePreview>

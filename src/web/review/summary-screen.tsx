@@ -2,6 +2,7 @@
 import { Download, GitPullRequest, Save } from 'lucide-react'
 import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react'
 import { Link } from 'wouter'
+import { shellCommand } from '#base/shell-command'
 import { pluralize } from '#base/text'
 import type { ReviewFilesRecord } from '#wire/cluster-review-record'
 import { useServer } from '../api/use-server'
@@ -155,7 +156,7 @@ function Actions({ screen: { changedFiles, readAt, status, writeProblem }, files
     status === 'ready' ? 'Commit them, and then apply them.' : 'Do not apply them until the review is READY.'
   const archive = files?.archive
   const save = (packed: string): void =>
-    download('policies.tar.gz', new Blob([Uint8Array.from(atob(packed), (one) => one.charCodeAt(0))]))
+    download(archiveName, new Blob([Uint8Array.from(atob(packed), (one) => one.charCodeAt(0))]))
   return (
     <>
       <div className="row wrap">
@@ -188,9 +189,10 @@ function Actions({ screen: { changedFiles, readAt, status, writeProblem }, files
               ? 'No file changes.'
               : review === 'checkout'
                 ? `Your decisions change ${count}.`
-                : `Your decisions change ${count}. The archive has the whole directory, and replaces yours.`}
+                : `Your decisions change ${count}. Unpack the archive over your directory with the command below.`}
         </span>
       </div>
+      {archive !== undefined && changedFiles > 0 && <CommandLine command={unpackCommand(files?.changes ?? [])} />}
       {showsText && <PullRequestDialog onClose={() => setShowsText(false)} />}
       {problem !== undefined && (
         <Notice tone="bad">
@@ -199,6 +201,14 @@ function Actions({ screen: { changedFiles, readAt, status, writeProblem }, files
       )}
     </>
   )
+}
+
+const archiveName = 'policies.tar.gz'
+
+/** The archive has only the files that the review reads, so it must not replace the directory. */
+function unpackCommand(changes: ReviewFilesRecord['changes']): string {
+  const deleted = changes.flatMap(({ path, after }) => (after === null ? shellCommand`${path}` : []))
+  return `tar -xzf ${archiveName}${deleted.length === 0 ? '' : ` && rm -- ${deleted.join(' ')}`}`
 }
 
 function Commands({ commands }: { readonly commands: readonly string[] }): ReactNode {
