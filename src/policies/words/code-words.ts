@@ -113,7 +113,7 @@ const wordings: Wordings = {
         `team ${owner} was asked about it on ${since}, and the answer ${daysLeft < 0 ? 'was' : 'is'} due on ${dueOn}`,
       ),
       note(daysLeft < 0 ? 'it still works' : 'it works meanwhile, and after that date the review fails'),
-      { label: 'Line', text: `to allow it without Portolan, delete its wait line, ${joinWithLimit(places, 3)}` },
+      { label: 'Line', text: `to allow it in an editor, change wait to allow in ${joinWithLimit(places, 3)}` },
     ],
     accepting: 'Allow it for good. It keeps its present rule.',
   }),
