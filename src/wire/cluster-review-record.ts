@@ -32,6 +32,13 @@ const Decision = Type.Object(
         { description: 'The question that was answered. The decision is refused if its connections have changed.' },
       ),
     ),
+    sawLines: Type.Optional(
+      Type.String({
+        maxLength: 100,
+        description:
+          'The linesDigest of its screen. After a change of the lines, a decision that overrides one is refused.',
+      }),
+    ),
   },
   { additionalProperties: false },
 )
@@ -270,6 +277,7 @@ const Screen = Type.Object({
   }),
   assumesDefaultDeny: Type.Boolean({ description: 'Whether the review assumes a default deny that the files lack' }),
   hasAccessLines: Type.Boolean({ description: 'Whether the access files allow any connection beside cluster DNS' }),
+  linesDigest: Type.String({ description: 'The sawLines of a decision that is made on this screen' }),
   changedFiles: Type.Integer(),
   writeProblem: Type.Optional(Type.String({ description: 'Why the files of a checkout cannot be written' })),
 })

@@ -142,6 +142,35 @@ test('the keyboard alone blocks one caller and allows another, and the files are
   expect(await canConnect(directory, 'edge/proxy -> shop/db:5432')).toBe(true)
 })
 
+test('an answer does not override a denial that a colleague has added since, until the user decides again', async () => {
+  const directory = copyOfClosed()
+  const page = await openPage(directory, '/access?workload=shop/db')
+  await textOf(table(page, 'Ingress')).toContain('shop/api')
+  await page.keyboard.press('a')
+  await page.keyboard.type('prox')
+  await page.keyboard.press('ArrowDown')
+  await page.keyboard.press('Enter')
+  await button(dialog(page), 'Allow').click()
+  await link(page, 'Review and write files').click()
+  await textOf(summary(page)).toMatch(/Your decisions change/)
+  const block = ['policy', 'block', 'edge/proxy', 'shop/db:5432', directory, '--reason', 'incident 17']
+  await runWords([...block, '--from', 'samples/review/cluster.yaml'])
+  const blocked = readTree(directory)
+  await button(page, 'Write files').click()
+  await button(page, 'Read again').last().click()
+  await textOf(page.getByRole('main')).toMatch(/would override “deny edge\/proxy → shop\/db:5432” \(incident 17\)/)
+  await textOf(summary(page)).toContain('No file changes')
+  expect(readTree(directory)).toEqual(blocked)
+
+  await page.goto(new URL('/access?workload=shop/db', page.url()).href)
+  await button(page, 'Allow edge/proxy → shop/db:5432').click()
+  await button(dialog(page), 'Allow').click()
+  await link(page, 'Review and write files').click()
+  await button(page, 'Write files').click()
+  await textOf(summary(page)).toContain('Wrote')
+  expect(await canConnect(directory, 'edge/proxy -> shop/db:5432')).toBe(true)
+})
+
 test('a blocked row can be allowed again, and a row without traffic can be blocked', async () => {
   const directory = copyOfClosed()
   await review(directory, '--allow', 'edge/proxy -> shop/db:9187')

@@ -183,6 +183,23 @@ test('lists the saved answers with their date, and the end of the input writes n
   expect(savedFlags()).toEqual(['--deny febf6d34', '--deny 548c4bc7', '--allow usual'])
 })
 
+test.each([
+  ['the same connection', 'edge/proxy', false],
+  ['all pods of its namespace', 'edge/*', false],
+  ['another client', 'shop/backup', true],
+])('a saved line does not override a later denial of %s', async (_, client, isAllowed) => {
+  const directory = newDirectory()
+  await type([directory, ...record], 'b', hangUp)
+  await pull(directory, '--deny febf6d34 --deny 548c4bc7 --allow usual')
+  const line = { verb: 'allow', id: 'line:edge/proxy -> shop/db:5432', round: 0, title: 'The line', text: 'Allowed' }
+  writeFileSync(answersFile(), JSON.stringify({ answers: [{ ...readSaved()[0], saw: undefined, ...line }] }))
+  await runWords(['policy', 'block', client, 'shop/db:5432', directory, '--from', 'samples/review/cluster.yaml'])
+  const { out } = await type([directory, ...record], '', 'q')
+  expect(/Refused +the access file has changed since you decided/.test(out)).toBe(!isAllowed)
+  const from = ['--from', 'samples/review/cluster.yaml', '--from', directory]
+  expect((await runWords(['policy', 'reach', 'edge/proxy -> shop/db:5432', ...from])).code).toBe(isAllowed ? 0 : 1)
+})
+
 test('resumes the answers of 0.10.0, which keep the date of their file', async () => {
   const directory = newDirectory()
   await type([directory, ...record], 'b', hangUp)

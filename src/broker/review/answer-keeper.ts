@@ -69,6 +69,6 @@ export function createAnswerKeeper(store: AnswerStore, readInbox: () => Promise<
 }
 
 /** Returns the fields that a page sends, so that its request finds this proof in the cache. */
-function decisionOf({ verb, id, reason, except, saw }: SavedAnswer): SessionDecision {
-  return { verb, id, reason, except, saw }
+function decisionOf({ verb, id, reason, except, saw, sawLines }: SavedAnswer): SessionDecision {
+  return { verb, id, reason, except, saw, sawLines }
 }

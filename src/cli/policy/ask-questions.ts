@@ -17,6 +17,8 @@ import type { ReadLine } from './line-reader'
 /** `item` is the id of the item that it answers. `title` and `text` are the words of its card. */
 export type TypedDecision = GivenDecision & {
   readonly item?: string | undefined
+  /** Set for a resumed answer. */
+  readonly sawLines?: string | undefined
   readonly title: string
   readonly text: string
 }

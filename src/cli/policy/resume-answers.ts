@@ -43,8 +43,9 @@ export async function resumeAnswers(
     printSavedAnswer(io, answer)
     const choice = await readKey(readLine, '  m uses your answer, f keeps the files as they are: ', ['m', 'f'])
     if (choice === undefined) return nothing
-    // The files have its item already, so it depends on no earlier round.
-    const kept = choice === 'm' ? answer.decisions.map(({ renewed }) => ({ ...renewed, round: 0 })) : []
+    // The files have its item already, so it depends on no earlier round. The user has just seen their answer.
+    const kept =
+      choice === 'm' ? answer.decisions.map(({ renewed }) => ({ ...renewed, round: 0, sawLines: undefined })) : []
     replace(kept, savedOf(answer.decisions))
     resumed.push(...kept)
   }

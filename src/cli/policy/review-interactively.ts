@@ -9,6 +9,7 @@ import type { ClusterReview } from '#policies/review/review-cluster'
 import { summarizeReview } from '#policies/review/summarize-review'
 import { fittingOf, inRounds, judgeAnswer, judgeSavedAnswers, type SavedAnswer } from '#query/inbox/judge-saved-answers'
 import { digestsOf, type Reviews } from '#query/inbox/prove-session'
+import { givenLinesOf, guardUnseenLines } from '#query/inbox/seen-lines'
 import { listSavedAnswers } from '#query/inbox/word-saved-answers'
 import { type GivenDecision, printDecisionFlags, proveBatch } from '#query/review/given-decisions'
 import type { AnswerStore } from '#sources/policies/saved-answers'
@@ -46,6 +47,7 @@ export async function reviewInteractively(
   const rounds = given.length === 0 ? [] : [given]
   let reviews = decide(given)
   const [first] = reviews
+  const givenLines = givenLinesOf(first)
   const asksOptional = failsOnUnused || !reviews[0].outcome.items.some(isBlocking)
   // An item that was skipped, or that its decision did not settle, is left to the printed review.
   const seen = new Set<string>()
@@ -65,12 +67,14 @@ export async function reviewInteractively(
       if (number > 0) io.out('\nYour decisions hold, and they raise further questions.\n')
       const toSaved = ({ item, ...decision }: TypedDecision): SavedAnswer => ({
         ...decision,
+        sawLines: decision.sawLines ?? givenLines.digest,
         round: number,
         saw: item === undefined ? undefined : { id: item, digest: digests.get(item) ?? '' },
       })
       const keep: Terminal['keep'] = (decisions) => save([...proven, ...decisions.map(toSaved), ...later.flat()])
       const earlier = reviews
-      const round = await playRound({ io, readLine, keep }, questions, resumed, (some) => decide(some, earlier))
+      const prove = guardUnseenLines<TypedDecision>(givenLines, earlier[0], (some) => decide(some, earlier))
+      const round = await playRound({ io, readLine, keep }, questions, resumed, prove)
       for (const { id } of questions.flatMap(itemsOf)) seen.add(id)
       keep(round.dialog.decisions)
       hasQuit = round.dialog.hasQuit
@@ -141,7 +145,7 @@ function createSaver(
 }
 
 type Round = { readonly dialog: Dialog; readonly reviews?: Reviews }
-type Prove = (decisions: readonly GivenDecision[]) => Reviews
+type Prove = (decisions: readonly TypedDecision[]) => Reviews
 
 /** Asks until the proof takes all decisions. `reviews` is absent if the user made none. */
 async function playRound(

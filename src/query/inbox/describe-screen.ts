@@ -51,6 +51,8 @@ export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'lacksWorkloads'
   readonly workloadChoices: readonly WorkloadChoice[]
   /** Whether the access files allow any connection beside cluster DNS. */
   readonly hasAccessLines: boolean
+  /** The `sawLines` of a decision that is made on this screen. */
+  readonly linesDigest: string
   /** Whether the review assumes a default deny that the files do not have yet. */
   readonly assumesDefaultDeny: boolean
   readonly changedFiles: number
@@ -122,6 +124,7 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
       .sort(compareText),
     workloadChoices: listWorkloadChoices(assessment),
     hasAccessLines: assessment.decisions.access.lines.some(({ verb, by }) => verb !== 'deny' && by !== 'platform'),
+    linesDigest: proven.givenLines.digest,
     assumesDefaultDeny: proven.review.outcome.assumed.size > 0,
     changedFiles,
   }

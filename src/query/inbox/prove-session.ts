@@ -11,14 +11,18 @@ import type { ClusterReview } from '#policies/review/review-cluster'
 import { titleOfDecision } from '#policies/store/decisions'
 import { digestOf } from '#policies/store/item-id'
 import { choicesOf, type GivenDecision, proveBatch } from '#query/review/given-decisions'
+import { type GivenLines, givenLinesOf, guardUnseenLines } from './seen-lines'
 
 export type ClosingScope = {
   readonly start?: readonly string[] | undefined
   readonly direction?: Direction | undefined
 }
 
-/** `saw` identifies the question as the user saw it. */
-export type SessionDecision = GivenDecision & { readonly saw?: SeenQuestion | undefined }
+/** `saw` identifies the question as the user saw it, and `sawLines` the lines that the files had then. */
+export type SessionDecision = GivenDecision & {
+  readonly saw?: SeenQuestion | undefined
+  readonly sawLines?: string | undefined
+}
 
 export type SeenQuestion = { readonly id: string; readonly digest: string }
 
@@ -37,7 +41,12 @@ export type Decide = (choices: Choices & ClosingScope, earlier?: Reviews) => Rev
 export type Refusal = { readonly round: number; readonly index: number; readonly message: string }
 
 /** `review` has the edits of all rounds. */
-export type Proven = { readonly review: ClusterReview; readonly reviews: Reviews; readonly scope: ClosingScope }
+export type Proven = {
+  readonly review: ClusterReview
+  readonly reviews: Reviews
+  readonly scope: ClosingScope
+  readonly givenLines: GivenLines
+}
 
 /** Each has the compiled policies of the whole cluster. Three are enough for one undo. */
 const maxKept = 3
@@ -61,7 +70,7 @@ export function createProver(decide: Decide, given: ClosingScope): (session: Ses
     const decisions = rounds.at(-1)
     if (decisions === undefined) {
       const reviews = decide(scope)
-      return { review: reviews[0], reviews, scope }
+      return { review: reviews[0], reviews, scope, givenLines: givenLinesOf(reviews[0]) }
     }
     const earlier = stateOf(scope, rounds.slice(0, -1))
     return 'message' in earlier ? earlier : proveRound(decide, earlier, decisions, rounds.length - 1)
@@ -106,12 +115,13 @@ function proveRound(
   decisions: readonly SessionDecision[],
   round: number,
 ): Proven | Refusal {
-  const { scope } = earlier
+  const { scope, givenLines } = earlier
   const digests = digestsOf(earlier.review)
   const outdated = decisions.findIndex(({ saw }) => saw && (digests.get(saw.id) ?? saw.digest) !== saw.digest)
   if (outdated >= 0)
     return { round, index: outdated, message: 'its connections have changed since you decided, so read it again' }
-  const proof = proveBatch(decisions, (some) => decide({ ...choicesOf(some), ...scope }, earlier.reviews))
+  const prove = (some: readonly SessionDecision[]): Reviews => decide({ ...choicesOf(some), ...scope }, earlier.reviews)
+  const proof = proveBatch(decisions, guardUnseenLines(givenLines, earlier.review, prove))
   if (proof.kind === 'refused') {
     const { decision, error } = proof
     const message = error instanceof FlagError ? error.withoutFlags : error.message
@@ -122,6 +132,7 @@ function proveRound(
     review: { ...review, given: earlier.review.given, ...editedSince(earlier.review.given, review.workspace) },
     reviews: proof.result,
     scope,
+    givenLines,
   }
 }
 

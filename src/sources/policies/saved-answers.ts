@@ -101,9 +101,9 @@ function readAnswers(path: string): readonly SavedAnswer[] {
   }
   if (!isRecord(saved) || !Array.isArray(saved.answers) || !saved.answers.every(isAnswer))
     throw damaged('expected a list of answers')
-  // Release 0.10.0 stored no time, so its answers get that of their file.
+  // Release 0.10.0 stored no time, so its answers get that of their file. Up to 0.13.0, the lines that they saw are unknown.
   const savedAt = statSync(path).mtime.toISOString()
-  return saved.answers.map((answer) => ({ savedAt, ...answer }))
+  return saved.answers.map((answer) => ({ savedAt, sawLines: '', ...answer }))
 }
 
 function isAnswer(value: unknown): value is SavedAnswer {

@@ -34,6 +34,8 @@ export type BrowserSession = SessionScope & {
   /** Why the record could not be read again. */
   readonly readProblem?: string | undefined
   readonly listsUsual?: boolean
+  /** That of the latest screen. Each new decision remembers it. */
+  readonly linesDigest?: string | undefined
   /** Changes whenever the files do. */
   readonly generation: number
   /** The last write, until the next decision. */
@@ -125,7 +127,7 @@ export function withDecision(session: BrowserSession, decision: WordedDecision):
     ...session,
     decisions: [
       ...session.decisions.filter((one) => !replaced.includes(one)),
-      { ...decision, round: session.checkedRounds },
+      { ...decision, sawLines: session.linesDigest ?? '', round: session.checkedRounds },
     ],
     skipped: session.skipped.filter((id) => id !== decision.saw?.id && id !== decision.step),
     refused: session.refused.filter((one) => !isAboutSame(one.decision, decision)),
@@ -165,6 +167,6 @@ export function withRefusal(session: BrowserSession, { round, index, message }: 
 }
 
 /** Clears the session except for its scope, for new files or after the decisions are written. */
-export function withoutDecisions({ start, direction, generation }: BrowserSession): BrowserSession {
-  return { ...emptySession, hasBegun: true, start, direction, generation: generation + 1 }
+export function withoutDecisions({ start, direction, linesDigest, generation }: BrowserSession): BrowserSession {
+  return { ...emptySession, hasBegun: true, start, direction, linesDigest, generation: generation + 1 }
 }

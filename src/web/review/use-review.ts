@@ -36,7 +36,7 @@ const staleTime = 5 * 60_000
 
 function roundsOf(session: BrowserSession): Rounds {
   return checkedOf(session).map((round) =>
-    round.map(({ verb, id, reason, except, saw }) => ({ verb, id, reason, except, saw })),
+    round.map(({ verb, id, reason, except, saw, sawLines }) => ({ verb, id, reason, except, saw, sawLines })),
   )
 }
 
@@ -65,7 +65,11 @@ export function useScreen(): UseQueryResult<Screen> {
     queryKey: ['review-screen', key, listsUsual],
     async queryFn() {
       const result = await readScreen({ ...requestOf(store, session), listsUsual })
-      if (!('message' in result)) return result
+      if (!('message' in result)) {
+        const { linesDigest } = result
+        if (linesDigest !== store.session().linesDigest) store.update((current) => ({ ...current, linesDigest }))
+        return result
+      }
       if (JSON.stringify(keyOf(store.session())) === JSON.stringify(key))
         store.update((current) => withRefusal(current, result))
       throw new ApiError(400, result.message)
