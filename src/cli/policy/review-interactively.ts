@@ -73,7 +73,7 @@ export async function reviewInteractively(
       })
       const keep: Terminal['keep'] = (decisions) => save([...proven, ...decisions.map(toSaved), ...later.flat()])
       const earlier = reviews
-      const prove = guardUnseenLines<TypedDecision>(givenLines, earlier[0], (some) => decide(some, earlier))
+      const prove = guardUnseenLines(givenLines, earlier[0], (some: readonly TypedDecision[]) => decide(some, earlier))
       const round = await playRound({ io, readLine, keep }, questions, resumed, prove)
       for (const { id } of questions.flatMap(itemsOf)) seen.add(id)
       keep(round.dialog.decisions)

@@ -12,9 +12,7 @@ import { digestOf } from '#policies/store/item-id'
 export type GivenLines = { readonly lines: readonly AccessLine[]; readonly digest: string }
 
 /** `sawLines` is the digest of the given lines at the time of the answer. Without it, the answer is about today's. */
-type Answer = { readonly sawLines?: string | undefined }
-
-type Reviews = readonly [ClusterReview, ...ClusterReview[]]
+type DatedAnswer = { readonly sawLines?: string | undefined }
 
 export function givenLinesOf(withoutAnswers: ClusterReview): GivenLines {
   const lines = decidedLinesOf(withoutAnswers)
@@ -25,7 +23,7 @@ export function givenLinesOf(withoutAnswers: ClusterReview): GivenLines {
  * Returns `decide`, which now also throws a `QueryError` if an answer from before a change of the files deletes one of
  * their lines, or opens a part of a denial. Answers that do neither still apply. `earlier` has the previous rounds.
  */
-export function guardUnseenLines<Decision extends Answer>(
+export function guardUnseenLines<Decision extends DatedAnswer, Reviews extends readonly [ClusterReview, ...unknown[]]>(
   given: GivenLines,
   earlier: ClusterReview,
   decide: (decisions: readonly Decision[]) => Reviews,
