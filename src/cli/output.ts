@@ -1,6 +1,6 @@
 /** The `-o` option, and the JSON and YAML formats that every result has. */
 import { Option } from 'commander'
-import { dump } from 'js-yaml'
+import { dumpForKubectl } from '#base/kubectl-yaml'
 
 export type DataFormat = 'json' | 'yaml'
 
@@ -24,5 +24,5 @@ export function isDataFormat(output: string): output is DataFormat {
 export function printData(value: unknown, format: DataFormat): string {
   const json = JSON.stringify(value, undefined, 2)
   // YAML goes through JSON, so that both formats have the same values.
-  return format === 'json' ? `${json}\n` : dump(JSON.parse(json), { lineWidth: 120 })
+  return format === 'json' ? `${json}\n` : dumpForKubectl(JSON.parse(json), { lineWidth: 120 })
 }

@@ -4,6 +4,7 @@ import { Document, isCollection, isPair, isScalar, type ToStringOptions, visit }
 import { cacheRecent } from '#base/cache-recent'
 import { groupBy } from '#base/group-by'
 import { isRecord } from '#base/json'
+import { isNumberForKubectl } from '#base/kubectl-yaml'
 import { escapeControlCharacters } from '#base/text'
 import type { CommentedPolicy, CommentedRule } from '#policies/rules/policy-text'
 
@@ -27,6 +28,7 @@ export function printCompact(value: unknown, depth: number, style: ToStringOptio
       node.flow = depth === 0 || (canBeShort && fitsOneLine(JSON.stringify(node), key !== undefined))
     },
     Scalar(_, node, path) {
+      if (typeof node.value === 'string' && isNumberForKubectl(node.value)) node.type = 'QUOTE_SINGLE'
       // kubectl's parser rejects a plain value such as ::/0 in a flow collection.
       if (/[:?]/.test(String(node.value)) && path.some(isOnOneLine)) node.type = 'QUOTE_SINGLE'
     },

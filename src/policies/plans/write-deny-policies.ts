@@ -1,7 +1,7 @@
 /** Writes, rewrites and deletes the files of the deny policies that enforce a guarantee. */
 
-import { dump } from 'js-yaml'
 import { printRef } from '#base/finding'
+import { dumpForKubectl } from '#base/kubectl-yaml'
 import { badRequest } from '#diagnosis/context/query-error'
 import { denyPoliciesOf, guaranteeMark } from '#objects/model/deny-marks'
 import { refOf } from '#objects/model/meta'
@@ -171,7 +171,7 @@ export function printDenyFiles(
     const name = `${nameOf(guarantee)}-${at + 1}`
     const labels = { 'app.kubernetes.io/managed-by': 'portolan', [guaranteeMark]: id }
     const metadata = { name, labels, annotations: { [guaranteeMark]: text } }
-    const yaml = dump({ apiVersion, kind, metadata, spec }, { lineWidth: -1, noRefs: true })
+    const yaml = dumpForKubectl({ apiVersion, kind, metadata, spec }, { lineWidth: -1, noRefs: true })
     return [`${name}.${kind.toLowerCase()}.yaml`, header + yaml]
   })
 }

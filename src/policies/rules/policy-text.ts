@@ -1,5 +1,5 @@
 /** Prints a policy as YAML, with each comment above the rule that it explains. */
-import { dump } from 'js-yaml'
+import { dumpForKubectl } from '#base/kubectl-yaml'
 import { escapeControlCharacters } from '#base/text'
 
 export type CommentedRule = {
@@ -23,7 +23,7 @@ export type CommentedPolicy = {
 /** `depth` is the level of the value's collections from which they are no longer the outline of the policy. */
 type PrintYaml = (value: object, depth: number) => string
 
-const printBlocks: PrintYaml = (value) => dump(value, { lineWidth: -1, noRefs: true })
+const printBlocks: PrintYaml = (value) => dumpForKubectl(value, { lineWidth: -1, noRefs: true })
 
 export function printPolicy(
   { header, apiVersion, kind, metadata, spec, ingress, egress }: CommentedPolicy,
