@@ -158,8 +158,8 @@ describeLab('a cluster without the shop', () => {
     expect(await running.stop('SIGINT'), running.output()).toBe(1)
     expect(running.output()).toContain('Hubble Relay kube-system/hubble-relay')
     expect(running.stdout()).toContain('52.84.10.7')
-    expect(running.output()).toContain('Idle connections that were opened earlier are missing')
-    expect(running.stdout()).toContain('idle connections of web are missing')
+    expect(running.output()).toContain('Idle connections that were opened earlier can be missing')
+    expect(running.stdout()).toContain('idle connections of web can be missing')
   })
 
   test('status finds a broker with TLS, names a missing permission, and refuses two brokers', async () => {

@@ -230,5 +230,5 @@ function wordEarlierCalls(nodesWithoutTable: readonly string[]): string {
   if (nodesWithoutTable.length === 0)
     return 'Open connections are included. To record the calls that a pod makes only at its start, restart it.'
   const nodes = joinWithLimit(nodesWithoutTable, 5)
-  return `Idle connections that were opened earlier are missing on ${nodes}, because no conntrack table has them. Restart the workloads now to record them.`
+  return `Idle connections that were opened earlier can be missing on ${nodes}, because conntrack does not have all of them. Restart the workloads now to record them.`
 }

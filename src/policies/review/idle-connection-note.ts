@@ -17,7 +17,7 @@ export function idleConnectionNote({
   if (names.length === 0) return []
   return [
     reviewFinding('review.weak-evidence', {
-      message: `idle connections of ${joinWithLimit(names.sort(), 5)} are missing if they are older than the recording, because no conntrack table has them, as with Hubble or an eBPF datapath`,
+      message: `idle connections of ${joinWithLimit(names.sort(), 5)} can be missing if they are older than the recording, because conntrack does not have all of them, as with Cilium or another eBPF datapath`,
       hint: 'restart these workloads while you record, with kubectl rollout restart',
     }),
   ]

@@ -7,6 +7,7 @@ import { dumpConntrack } from '#agent/kernel/capture/dump-conntrack'
 import { openPacketTap, type PacketSample } from '#agent/kernel/capture/packet-tap'
 import { errorMessageOf } from '#base/failure'
 import type { DenialEvent } from '#enforce/bpf/traffic-policy/parse-denial-event'
+import type { OpenConnectionsState } from '#flows/agent-coverage'
 import { microsPerSecond } from '#flows/instant'
 import type { FlowSource } from '../flow-source'
 import type { SocketReader } from '../pods/socket-reader'
@@ -53,6 +54,11 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
     warn: (message) => health.log.warn(message),
   })
   const answered: AnsweredCounts = { tracked: 0, untracked: 0 }
+  /** An eBPF datapath keeps its connections in its own table. In every mode of Cilium, some connections skip conntrack. */
+  const stateOfOpenConnections = (): OpenConnectionsState => {
+    if (isBypassed() || answered.untracked > answered.tracked + minUntracked) return 'missing'
+    return open.state() === 'read' && interfaces.hasCilium() ? 'missing' : open.state()
+  }
   const report = createConnectionReporter(options.pods, names, health, {
     isBypassed,
     addresses: options.nodeAddresses,
@@ -151,8 +157,7 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
       repliesBypassHook: isBypassed(),
       signals: !isBypassed(),
       exchanges: !isBypassed(),
-      // An eBPF datapath keeps its connections in its own table.
-      openConnections: isBypassed() || answered.untracked > answered.tracked + minUntracked ? 'missing' : open.state(),
+      openConnections: stateOfOpenConnections(),
     }),
     interfaceCount: interfaces.count,
     close() {

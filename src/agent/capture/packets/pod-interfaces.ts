@@ -24,6 +24,7 @@ export type PodInterfaces = {
   readonly refreshWhenDue: () => void
   readonly uncaptured: () => Uncaptured
   readonly isBypassed: () => boolean
+  readonly hasCilium: () => boolean
   readonly count: () => number
   readonly close: () => void
 }
@@ -54,6 +55,7 @@ export function watchPodInterfaces({ native, tap, clock, health, ...options }: O
   const changed = new Set<number>()
   let uncaptured: Uncaptured = []
   let isCalicoBpf = false
+  let hasCilium = false
   const entries = new Map<number, Entry>()
   let dueAt = 0
   let scheduled: NodeJS.Immediate | undefined
@@ -107,6 +109,7 @@ export function watchPodInterfaces({ native, tap, clock, health, ...options }: O
     health.setProblem('attach', problem)
     // Calico has this device only in its eBPF mode. Cilium's devices are the same in every mode.
     isCalicoBpf = all.some(({ name }) => name === 'bpfin.cali')
+    hasCilium = all.some(({ name }) => name === 'cilium_host')
     const partly = assignSecondaryLinks(all, links, now)
     uncaptured = [...listUncaptured(links, now), ...partly].slice(0, 1000)
     const count = pluralize(uncaptured.length, 'running pod')
@@ -215,6 +218,7 @@ export function watchPodInterfaces({ native, tap, clock, health, ...options }: O
     },
     uncaptured: () => uncaptured,
     isBypassed: () => isCalicoBpf,
+    hasCilium: () => hasCilium,
     count: () => [...entries.values()].filter(({ detach }) => detach !== undefined).length,
     close() {
       clearImmediate(scheduled)

@@ -32,7 +32,7 @@ export type EstablishedEntry = {
   readonly server: AddressAndPort
   /** The source after SNAT. */
   readonly clientAtServer: AddressAndPort
-  /** The time since its last packet. The true value can be up to one second less. */
+  /** The time since its last packet. The true value can be up to one second less. It is 0 if the entry does not show it. */
   readonly idleSeconds: number
   /** False if conntrack picked the connection up in its middle. `client` is then whichever end sent the next packet. */
   readonly hasHandshake: boolean
@@ -52,6 +52,8 @@ const establishedState = 3
 /** From linux/netfilter/nf_conntrack_tcp.h. `tcp_new` makes an entry without a handshake liberal, and it has no window scale. */
 const tcpFlags = { windowScale: 0x01, beLiberal: 0x08 } as const
 const kernelTimeoutSeconds = 5 * 86_400
+/** The default of both nf_conntrack_tcp_timeout_max_retrans and nf_conntrack_tcp_timeout_unacknowledged. */
+const stalledTimeoutSeconds = 300
 const timeoutSetting = '/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_established'
 const step = 'listing the conntrack table'
 
@@ -116,7 +118,8 @@ function parseEstablished({ bytes, view, start, end }: Message, timeoutSeconds: 
     called: endpoint(original.destination, original.destinationPort),
     server: endpoint(reply.source, reply.sourcePort),
     clientAtServer: endpoint(reply.destination, reply.destinationPort),
-    idleSeconds: Math.max(0, fullSeconds - remainingSeconds),
+    // A full window or unacknowledged data shortens the timeout, which then does not date the connection.
+    idleSeconds: remainingSeconds <= stalledTimeoutSeconds ? 0 : Math.max(0, fullSeconds - remainingSeconds),
     hasHandshake: (flags & tcpFlags.beLiberal) === 0 || (flags & tcpFlags.windowScale) !== 0,
   }
 }
