@@ -79,6 +79,13 @@ describeLab('the open policy of a chart', () => {
     expect([code, summary.wide]).toEqual([0, []])
   })
 
+  test('must also be deleted if Helm keeps it', async () => {
+    const kept = guarded('.Values.networkPolicy.enabled', openPolicy(', annotations: {helm.sh/resource-policy: keep}'))
+    const { print } = repositoryOf({ ...withFlux, 'charts/silo/templates/fence.yaml': kept })
+    expect((await print('-n', 'mill')).out).toContain('kubectl delete networkpolicy silo -n mill')
+    expect((await repositoryOf(withFlux).print('-n', 'mill')).out).not.toContain('an annotation keeps')
+  })
+
   test.each<[string, Files, readonly string[]]>([
     [
       'a random password',

@@ -60,7 +60,7 @@ export function fateOf(
  * True if the next deployment deletes this object once the files lack it.
  * Helm always prunes. Flux and Argo CD do so only on request, and each lets an object opt out.
  */
-export function isPruned(meta: Meta, doesOwnerPrune: boolean | undefined): boolean {
+export function isPruned(meta: Pick<Meta, 'labels' | 'annotations'>, doesOwnerPrune: boolean | undefined): boolean {
   const marks = { ...meta.labels, ...meta.annotations }
   const optsOut =
     marks['helm.sh/resource-policy'] === 'keep' ||

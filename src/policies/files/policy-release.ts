@@ -29,7 +29,11 @@ export type ValuesPlace = {
   readonly sharedBy: string | null
 }
 
-export type ChartRemedy = ChartSwitch & { readonly place: ValuesPlace }
+export type ChartRemedy = ChartSwitch & {
+  readonly place: ValuesPlace
+  /** Set if the policy opts out of pruning, so that it stays in the cluster after the chart has dropped it. */
+  readonly kept?: { readonly kind: string; readonly namespace: string; readonly name: string }
+}
 
 /** Returns these values as one YAML document. */
 export function printValues(values: readonly ChartValue[]): string {

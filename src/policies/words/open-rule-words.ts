@@ -86,6 +86,12 @@ function wordEdit(remedies: readonly [ChartRemedy, ...ChartRemedy[]]): readonly 
       ...fix(`first let the review write a rule for each recorded call. Then add these lines ${where}:`),
       code: printValues(remedies).trimEnd().split('\n'),
     },
+    ...remedies
+      .flatMap(({ kept }) => kept ?? [])
+      .map(({ kind, namespace, name }) => ({
+        ...fix(`an annotation keeps ${name} in the cluster after that upgrade, so then delete it:`),
+        command: shellCommand`kubectl delete ${kind.toLowerCase()} ${name} -n ${namespace}`,
+      })),
   ]
 }
 

@@ -2,6 +2,8 @@
 
 import { recordOf, recordsIn } from '#base/json'
 import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { Meta } from '#objects/model/meta'
+import { isPruned } from '#policies/files/policy-fate'
 import { contentOf, isNetworkPolicy, refOfManifest } from '#policies/files/policy-manifest'
 import type { ChartRemedy, PolicyRelease } from '#policies/files/policy-release'
 import type { RenderedChart } from '../../repository/rendered-chart'
@@ -57,12 +59,22 @@ export function releaseOfRendered(
   if (found === undefined) return undefined
   const { release } = found.chart
   const remedy = remedies?.get(policy.object)
+  const { kind, name, namespace: own } = refOfManifest(policy.object)
+  const kept = staysInCluster(policy.object) && { kept: { kind, namespace: own || namespace, name } }
   return {
     name: release.name,
     namespace: release.namespace ?? namespace,
     isRendered: true,
-    ...(remedy === null ? { withoutRemedy: [titleOfObject(found.object)] } : remedy && { remedies: [remedy] }),
+    ...(remedy === null
+      ? { withoutRemedy: [titleOfObject(found.object)] }
+      : remedy && { remedies: [{ ...remedy, ...kept }] }),
   }
+}
+
+function staysInCluster({ value }: RawObject): boolean {
+  const { labels, annotations } = recordOf(value.metadata)
+  const marks = { labels: recordOf(labels), annotations: recordOf(annotations) } as Pick<Meta, 'labels' | 'annotations'>
+  return !isPruned(marks, true)
 }
 
 /** Returns the chart whose template renders a policy, and the policy as Helm prints it. A kustomization can add to its name. */
