@@ -68,7 +68,7 @@ describe.each([
   [
     'books/web <- connect to cards.example.net:443 timed out',
     'deny dns cilium',
-    /outside the cluster/,
+    /no egress to cards\.example\.net/,
     'DNS and egress',
     /matchName: cards/,
   ],

@@ -163,7 +163,7 @@ export function withPublicAddress(given: Context, dependency: Dependency): Resol
     return { ...own, outcome: { ...outcome, reason, fix }, stage: 'policy' }
   }
   const policy = outcome.policy === undefined ? 'a policy' : printRef(outcome.policy)
-  const reason = `${policy} allows no egress to ${seen[0] ?? 'addresses outside the cluster'} on port ${port}`
+  const reason = `${policy} allows no egress to ${seen[0] ?? host} on port ${port}`
   const fix = `in a policy that selects only this workload, allow egress to the addresses of ${host} on port ${port}`
   return { ...own, outcome: { ...outcome, reason, fix }, stage: 'policy' }
 }

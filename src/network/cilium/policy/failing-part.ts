@@ -1,13 +1,16 @@
-/** The one part of a Cilium peer that keeps it from matching a pod. */
+/** The one part of a Cilium peer that keeps it from matching a pod or a DNS name. */
+
 import { type Ip, parseIp } from '#base/ip'
 import { containsIp, printPrefix } from '#base/prefix'
 import { printSelector, type SelectorRequirement, selectsLabels } from '#network/cilium/identities/endpoint-selector'
 import { type LabelSet, labelSet, namespaceLabelKey, namespaceLabelPrefix } from '#network/cilium/identities/label'
+import { failingPartOfName } from '#network/policy/evaluate/closest-name-rule'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import type { FailingPart } from '#network/policy/evaluate/semantics'
 import type { EngineMatch } from '#network/policy/rules/policy-rule'
 import { ciliumPeerOf, excludedCidrsOf } from './compile/rule'
 import { type IdentityContext, identitiesOfEndpoint } from './connection-identities'
+import { matchesFqdnSelector, printFqdn } from './dns-cache'
 
 export function failingPartOf(
   match: EngineMatch,
@@ -15,6 +18,12 @@ export function failingPartOf(
   context: IdentityContext,
 ): FailingPart | undefined {
   const peer = ciliumPeerOf(match)
+  if (of.endpoint.kind === 'address') {
+    const { dnsName } = of.endpoint
+    const isOtherName =
+      dnsName && peer.kind === 'name' && !matchesFqdnSelector(peer.fqdn, dnsName, context.settings.version)
+    return isOtherName ? failingPartOfName([printFqdn(peer.fqdn)], dnsName) : undefined
+  }
   const range = peer.kind === 'prefix' ? peer.prefix : peer.kind === 'labels' ? peer.cidr : undefined
   if (range !== undefined) {
     const ip = of.ip ?? addressOfPod(of)

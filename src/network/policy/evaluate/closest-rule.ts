@@ -1,7 +1,9 @@
 /** Finds the rule that is probably meant to allow a denied connection: one that fails in a single part. */
+
 import type { PeerMatch, PodsMatch, PolicyRule } from '#network/policy/rules/policy-rule'
 import { matchesSelector } from '#objects/model/selector'
 import { classOf } from './classify'
+import { failingPartOfName } from './closest-name-rule'
 import {
   describePolicy,
   describePorts,
@@ -18,7 +20,7 @@ import { matchPeer } from './select-rules'
 import type { DirectionRules, FailingPart, ProtocolAndPort } from './semantics'
 
 /** The parts that show best that the rule is meant for the connection come first. */
-const ranks: readonly FailingPart['part'][] = ['ignored-label', 'address-range', 'namespace', 'port', 'label']
+const ranks: readonly FailingPart['part'][] = ['ignored-label', 'address-range', 'namespace', 'port', 'label', 'name']
 
 export function closestRuleOf(
   policyIndex: PolicyIndex,
@@ -61,6 +63,9 @@ function failingPartsOf(
 }
 
 function failingPartOfPeer(policyIndex: PolicyIndex, peer: PeerMatch, of: EndpointClass): FailingPart | undefined {
+  const dnsName = of.endpoint.kind === 'address' ? of.endpoint.dnsName : undefined
+  if (dnsName !== undefined && peer.kind === 'names') return failingPartOfName(peer.names, dnsName)
+  if (dnsName !== undefined && peer.kind === 'own') return policyIndex.semantics.failingPartOf?.(peer, of)
   if (of.kind !== 'pod') return undefined
   const failing =
     peer.kind === 'own'

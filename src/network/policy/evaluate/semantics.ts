@@ -163,7 +163,7 @@ export type Semantics = {
 
 /** Why a rule that nearly matches does not, and how to correct it. `fix` continues "in the rule, …". */
 export type FailingPart = {
-  readonly part: 'ignored-label' | 'address-range' | 'namespace' | 'port' | 'label'
+  readonly part: 'ignored-label' | 'address-range' | 'namespace' | 'port' | 'label' | 'name'
   readonly why: string
   readonly fix: string
 }

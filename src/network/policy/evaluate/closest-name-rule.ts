@@ -1,0 +1,33 @@
+/** Says why a rule for DNS names fails for a name in the same domain, for which it was probably meant. */
+
+import type { FailingPart } from './semantics'
+
+/** `patterns` are the names and wildcards of one peer, none of which matches `asked`. */
+export function failingPartOfName(patterns: readonly string[], asked: string): FailingPart | undefined {
+  const name = normalize(asked)
+  const [closest] = patterns
+    .map((pattern) => ({ pattern, shared: countSharedLabels(normalize(pattern), name) }))
+    .filter(({ shared }) => shared >= 2)
+    .sort((a, b) => b.shared - a.shared)
+  if (closest === undefined) return undefined
+  const { pattern, shared } = closest
+  const [, domain] = /^\*+\.([^*]+)$/.exec(normalize(pattern)) ?? []
+  const fix = `add ${name} to the names`
+  if (domain === name)
+    return { part: 'name', why: `${pattern} matches the names below ${domain}, but not that name`, fix }
+  if (domain === undefined || !name.endsWith(`.${domain}`))
+    return { part: 'name', why: `it allows ${pattern}, and not ${name}`, fix }
+  const further = name.split('.').length - shared
+  const why = `the wildcard of ${pattern} matches one label, and ${name} has ${further} in its place`
+  return { part: 'name', why, fix: `${fix}, or *.${name.slice(name.indexOf('.') + 1)}` }
+}
+
+function normalize(name: string): string {
+  return name.toLowerCase().replace(/\.$/, '')
+}
+
+function countSharedLabels(first: string, second: string): number {
+  const [own, other] = [first, second].map((name) => name.split('.').reverse())
+  const differing = own?.findIndex((label, at) => label !== other?.[at]) ?? 0
+  return differing < 0 ? (own?.length ?? 0) : differing
+}
