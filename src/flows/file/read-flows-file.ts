@@ -7,6 +7,7 @@ import type { Finding, Parsed } from '#base/finding'
 import { isRecord, parseJsonOrUndefined } from '#base/json'
 import { isShellLine } from '#base/shell-line'
 import { pluralize } from '#base/text'
+import { parseLabeledLine } from '#objects/reports/labeled-line'
 import { type CoverageMeter, noteTime } from '../export-coverage'
 import { type FlowFindingCode, flowFinding } from '../findings'
 import { decodeHubbleEntry, type HubbleEntry, isHubbleRow, withoutCluster } from '../hubble-event'
@@ -136,7 +137,7 @@ function otherNamespaces(namespace: string, meter: CoverageMeter): (line: string
 }
 
 function readEntry(row: JsonRow, reading: RowReporter): HubbleEntry | undefined {
-  const entry = isHubbleRow(row) ? decodeHubbleEntry(row, reading) : unknown(reading)
+  const entry = isHubbleRow(row) ? decodeHubbleEntry(row, reading) : unknown(row, reading)
   if (entry !== undefined && entry.kind !== 'event') skipRow(reading, 'status messages')
   return entry
 }
@@ -314,8 +315,15 @@ function takeRow<T>(row: JsonRow, line: number, sink: Sink<T>): void {
 
 const morePages = 'this is only one page of a broker response; request all flows with Accept: application/x-ndjson'
 
-function unknown(reading: RowReporter): undefined {
-  reading.report('flows.not-a-flow', 'this record is not a broker or Hubble flow and is skipped')
+const ofPlugin =
+  "this record is from a network plugin's own log, which has no labels of pods, and is skipped; portolan record captures flows under any plugin, and portolan explain - reads one denial of such a log"
+
+function unknown(row: JsonRow, reading: RowReporter): undefined {
+  const isOfPlugin = parseLabeledLine(JSON.stringify(row)) !== undefined
+  reading.report(
+    'flows.not-a-flow',
+    isOfPlugin ? ofPlugin : 'this record is not a broker or Hubble flow and is skipped',
+  )
   return undefined
 }
 

@@ -1,4 +1,4 @@
-/** What a line of `hubble observe` or `cilium monitor` shows about a connection. */
+/** What a line of a network plugin's flow log shows about a connection. */
 
 import { canonicalIp } from '#base/ip'
 import { type ConnectionError, errorOfPhrase } from './connection-error'
@@ -14,8 +14,8 @@ export type FlowLine = {
   readonly isAudited: boolean
 }
 
-export function droppedPacketError(): ConnectionError {
-  return { ...errorOfPhrase('connect-timeout'), text: 'packet dropped by Cilium' }
+export function droppedPacketError(by = 'Cilium'): ConnectionError {
+  return { ...errorOfPhrase('connect-timeout'), text: `packet dropped by ${by}` }
 }
 
 /** Hubble joins the names of one address with commas. */

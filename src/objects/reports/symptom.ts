@@ -14,6 +14,7 @@ import {
 import type { FlowLine } from './flow-line'
 import { guessError, isVague, mentionsFailedLookup, unknownError } from './guess-error'
 import { parseHubbleLine } from './hubble-line'
+import { parseLabeledLine } from './labeled-line'
 import { parseMonitorLine } from './monitor-line'
 import { timeOfText } from './time-of-text'
 
@@ -39,7 +40,7 @@ export type Symptom = {
   readonly isThroughProxy: boolean
   /** A reverse proxy reports about its backend. */
   readonly isOfReverseProxy: boolean
-  /** The line is an event of Hubble or `cilium monitor`, which names both ends. */
+  /** The line is from a flow log, such as that of Hubble, which names both ends. */
   readonly isFlowEvent?: true
   readonly isAudited?: true
   /** Set if what the client takes for an address cannot be one. */
@@ -95,7 +96,7 @@ export function parseSymptom(report: readonly string[]): Symptom {
 }
 
 export function parseFlowLine(line: string): FlowLine | undefined {
-  return parseMonitorLine(line) ?? parseHubbleLine(line)
+  return parseMonitorLine(line) ?? parseHubbleLine(line) ?? parseLabeledLine(line)
 }
 
 /** The text has only the server, so that no search for names takes the client or an identity for the destination. */
