@@ -20,7 +20,7 @@ import {
   workloadAnnotation,
 } from '#policies/reconcile/own-policies'
 import type { PrintedKind, ReconcileTarget } from '#policies/reconcile/target'
-import { policyName } from '#policies/record/policy-name'
+import { maxNameLength, maxNameLengthOnEks, policyName, shortenName } from '#policies/record/policy-name'
 import { anyValue, labelsText } from '#policies/record/required-labels'
 import { packNames } from './pack-names'
 import { withPlainLabels } from './print-order'
@@ -122,8 +122,9 @@ function createPolicy(view: ReconcileTarget, edits: Edits, policy: NewPolicy): v
     (files.get(fileOf(name)) ?? deletedFile) !== deletedFile ||
     edits.has(fileOf(name)) ||
     surroundings.isNameTaken(kind, name)
-  let name = policy.name
-  for (let count = 2; isTaken(name); count++) name = `${policy.name}-${count}`
+  const maxLength = view.platform.seesClusterIps ? maxNameLengthOnEks : maxNameLength
+  let name = shortenName(policy.name, maxLength)
+  for (let count = 2; isTaken(name); count++) name = shortenName(`${policy.name}-${count}`, maxLength)
   const labels = { 'app.kubernetes.io/managed-by': 'portolan', ...(prefix !== '' && { [defaultDenyLabel]: 'true' }) }
   const metadata = { name, namespace, labels, ...(Object.keys(annotations).length > 0 && { annotations }) }
   const text = printOwnPolicy({ ...policy, namespace, addsLabels }, { header: [sourceComment, ...header], metadata })

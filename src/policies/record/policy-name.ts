@@ -4,8 +4,21 @@ import type { Workload } from '#flows/ip-owner'
 
 export type PolicyKind = 'networkpolicy' | 'ciliumnetworkpolicy'
 
-/** Returns a stable name, so that a regenerated policy replaces the old one. Names are limited to 253 characters. */
+export const maxNameLength = 253
+
+/**
+ * AWS's agent derives its key for a policy from the name of the PolicyEndpoint, which the API server truncates. From 58
+ * characters, two policies can share that key, and deleting one drops the rules of both (aws-network-policy-agent, issue 665).
+ */
+export const maxNameLengthOnEks = 57
+
+/** Returns a stable name, so that a regenerated policy replaces the old one. */
 export function policyName({ name, kind }: Workload): string {
-  const whole = `${name}-${kind.toLowerCase()}`
-  return whole.length <= 253 ? whole : `${whole.slice(0, 244)}-${sha256Hex(whole, 8)}`
+  return shortenName(`${name}-${kind.toLowerCase()}`, maxNameLength)
+}
+
+/** A hash of the whole name keeps a shortened one unique. */
+export function shortenName(whole: string, maxLength: number): string {
+  if (whole.length <= maxLength) return whole
+  return `${whole.slice(0, maxLength - 9).replace(/\.$/, '-')}-${sha256Hex(whole, 8).toLowerCase()}`
 }

@@ -95,9 +95,11 @@ function labelKeysOf(member: TimedOwner): string {
  * The name of a pod can end in any random word, so its labels decide.
  */
 function likenessOf(member: TimedOwner): string {
-  const { kind, name, runKeys } = member.owner
+  const { kind, name, runKeys, hasRuns } = member.owner
+  // Pods with generated names share their other labels, so a value such as nodejs22 is their kind, and not the id of a run.
+  const isShared = (value: string): boolean => kind === 'Pod' && hasRuns && !isCounterOrId(value)
   const values = Object.entries(labelsOf(member)).map(
-    ([key, value]) => `${key}=${runKeys.has(key) ? '#' : withoutNumbers(value)}`,
+    ([key, value]) => `${key}=${runKeys.has(key) ? '#' : isShared(value) ? value : withoutNumbers(value)}`,
   )
   return JSON.stringify([
     kind === 'Pod' ? name.split('-')[0] : withoutNumbers(name.replace(middleOfUuid, '')).replaceAll('-#', ''),
