@@ -91,14 +91,21 @@ describe('a deleted line', () => {
     expect(await shop.works('shop/api', 'shop/db:5432')).toBe(false)
   })
 
-  test('stops the command if no digest shows that the rules were compiled for it', async () => {
+  test('stops the command if no digest and no comment shows that the rules were compiled for it', async () => {
     const shop = await closedSource()
-    shop.edit(ofDb, (text) => text.replaceAll(/ # rule .*/g, ''))
+    shop.edit(ofDb, (text) => text.replaceAll(/ *#.*/g, ''))
     shop.deleteLine(ofShop, 'allow shop/api -> shop/db')
     expect(await shop.compile()).toMatchObject({
       code: 2,
       err: expect.stringContaining('no line has the ingress rule'),
     })
+  })
+
+  test('loses its rules in a policy without digests, as releases before 0.8.0 printed it', async () => {
+    const shop = await closedSource()
+    shop.edit(ofDb, (text) => text.replaceAll(/ # rule .*/g, ''))
+    shop.deleteLine(ofShop, 'allow shop/api -> shop/db')
+    expect([(await shop.compile()).code, shop.read(ofDb)]).toEqual([0, expect.not.stringContaining('app: api')])
   })
 
   test('of a wait blocks its connection, which is a question again', async () => {

@@ -115,6 +115,8 @@ function findStale(
       // A workload's policy repeats the rule for cluster DNS only while it has egress rules of its own.
       if (rule.home.kind !== 'namespace' && within([rule], queries).length > 0) return true
       const named = marks.flatMap(({ id }) => permitsById.get(`${id} ${rule.direction}`) ?? [])
+      // Without digests, only a comment that names a deleted line shows that the rule was compiled.
+      if (printed === undefined) return marks.length > 0 && named.length === 0
       return printed.has(rule.source.rulePath) && !isCopied(rule, named)
     }
     return own.map((rule) => ({ rule, marks: marksOf.get(rule.source) ?? [] })).filter(isStale)

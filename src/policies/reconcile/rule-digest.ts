@@ -20,12 +20,16 @@ function digestOf(rule: unknown): string {
   return sha256Hex(JSON.stringify(rule), 4).toLowerCase()
 }
 
-/** Returns the paths of the rules of a policy that still have the content of their digest, such as `spec.ingress[0]`. */
-export function printedRulesOf(folder: PolicyFolder, policy: EditablePolicy): ReadonlySet<string> {
+/**
+ * Returns the paths of the rules of a policy that still have the content of their digest, such as `spec.ingress[0]`.
+ * It is undefined for a policy without any digest, as releases before 0.8.0 printed it.
+ */
+export function printedRulesOf(folder: PolicyFolder, policy: EditablePolicy): ReadonlySet<string> | undefined {
   const place = findPolicyPlace(folder.files, folder.parsed, refOf(policy.meta))
-  if (place === undefined) return new Set()
+  if (place === undefined) return undefined
   const text = splitDocuments(folder.files.get(place.file) ?? '')[place.document] ?? ''
   const digests = new Set([...text.matchAll(/# rule ([\da-f]{4})\b/g)].map(([, digest]) => digest))
+  if (digests.size === 0) return undefined
   const spec = recordOf(findNode(parseNode(text), [...place.root, 'spec'])?.toJSON())
   return new Set(
     directions.flatMap((direction) =>
