@@ -23,11 +23,7 @@ export function benchLines(
 ): BenchRows {
   const path = (name: string): string => join(directory, `lines-${name}`)
   const all = Array.from({ length: workloads }, (_, at) => at)
-  for (const [namespace, own] of groupBy(all, namespaceOf)) {
-    mkdirSync(path(`closed/${namespace}`), { recursive: true })
-    writeFileSync(path(`closed/${namespace}/portolan-access.txt`), accessOf(namespace, own, workloads))
-  }
-  writeFileSync(path('closed/portolan-decisions.txt'), guaranteesFor(workloads / perNamespace))
+  writeAccessFiles(path('closed'), workloads)
   writeFileSync(path('cluster.json'), JSON.stringify({ apiVersion: 'v1', kind: 'List', items: all.flatMap(objectsOf) }))
   writeFileSync(path('flows.jsonl'), all.flatMap((at) => flowsOf(at, workloads)).join(''))
   const mustBeReady = (words: readonly string[]): number => {
@@ -57,6 +53,15 @@ export function benchLines(
     '',
   ]
   return [row('policy allow', secondsOf('allow'), '0.15'), row('policy compile --check', secondsOf('check'), '0.7')]
+}
+
+export function writeAccessFiles(directory: string, workloads: number): void {
+  const all = Array.from({ length: workloads }, (_, at) => at)
+  for (const [namespace, own] of groupBy(all, namespaceOf)) {
+    mkdirSync(join(directory, namespace), { recursive: true })
+    writeFileSync(join(directory, namespace, 'portolan-access.txt'), accessOf(namespace, own, workloads))
+  }
+  writeFileSync(join(directory, 'portolan-decisions.txt'), guaranteesFor(workloads / perNamespace))
 }
 
 function accessOf(namespace: string, own: readonly number[], count: number): string {

@@ -152,7 +152,7 @@ export function flowsOf(at: number, count: number): readonly string[] {
 
 type Run = { readonly cpuSeconds: number; readonly output: string }
 
-const reportsCpuTime = `data:text/javascript,process.on('exit',()=>{const{user,system}=process.cpuUsage();process.stderr.write('cpu '+(user+system))})`
+export const reportsCpuTime = `data:text/javascript,process.on('exit',()=>{const{user,system}=process.cpuUsage();process.stderr.write('cpu '+(user+system))})`
 
 export function run(program: string, words: readonly string[]): Run {
   const { status, stdout, stderr } = spawnSync(

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { runPreflight } from '#agent/kernel/datapath/preflight'
 import { benchAgent } from './bench-agent'
 import { benchAppliedCost } from './bench-applied'
+import { benchApply } from './bench-apply'
 import { benchBaseline } from './bench-baseline'
 import { benchBroker } from './bench-broker'
 import { benchBlocks, benchChange, benchShapes } from './bench-change'
@@ -269,6 +270,7 @@ const benches = {
   final: async () => benchFinalCheck(isQuick ? 200 : 2000, directory),
   namespaces: async () => benchClusterReview(Math.min(rounds, 3), directory),
   company: () => benchCompany(isQuick ? [1] : [1, 2, 3], directory),
+  apply: () => benchApply(isQuick ? 200 : 2000, Math.min(rounds, 3)),
   lines: async () => benchLines(isQuick ? 200 : 2000, Math.min(rounds, 3), directory),
   patterns: async () => benchPatterns(isQuick ? 200 : 2000, Math.min(rounds, 3), directory),
   daily: () => benchDailyJob(isQuick ? [1] : [1, 2, 3], isQuick ? 7 : 30, say),

@@ -135,6 +135,9 @@ export const longSystemTests = [
   'test/lab/record-rules.test.ts',
   'test/lab/verify-rules.test.ts',
 
+  // `policy apply` under fast clients. The same steps run on an API server by default.
+  'test/lab/apply-traffic.test.ts',
+
   // The image under a real kubelet, upgrades of the chart, and the lab itself
   'test/lab/chart-upgrade.test.ts',
   'test/lab/enforcer/**',

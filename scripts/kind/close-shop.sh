@@ -79,7 +79,7 @@ enforce() {
   local commands
   commands=$(review | awk '/Or enforce now/ { wanted = 1 } wanted && /^ *(kubectl|portolan) / { print; wanted = 0 }')
   [ -n "$commands" ] || fail 'The review printed no commands to enforce the policies.'
-  bash -x -o pipefail -c "$commands"
+  bash -x -o pipefail -c "$commands --yes"
 }
 
 verify() {

@@ -217,7 +217,7 @@ describeLab('a shop under the enforcer of the lab', () => {
   })
 
   test('the documented rollback opens the namespaces again', async () => {
-    for (const name of closedNamespaces) await changePolicies(`portolan policy trial -n ${name} | kubectl apply -f -`)
+    await changePolicies('portolan policy trial -A | kubectl apply -f -')
     await shell("kubectl delete networkpolicy -A -l '!portolan.dev/trial'")
     await changePolicies('kubectl delete networkpolicy -A -l portolan.dev/trial')
     expect(await nextIntruderResult()).toBe('ok')
@@ -225,7 +225,12 @@ describeLab('a shop under the enforcer of the lab', () => {
 
   test.each([
     ['a policy that the dry run rejects', 'enforce', "object.metadata.name == 'api-deployment'", false],
-    ['a trial that is rejected', 'watch', "object.metadata.name == '00-trial' && request.namespace == 'shop'", true],
+    [
+      'a trial that is rejected',
+      'watch',
+      "object.metadata.name.startsWith('00-') && request.namespace == 'shop'",
+      false,
+    ],
     [
       'a policy that passes the dry run, and is then rejected',
       'enforce',
@@ -247,7 +252,7 @@ describeLab('a shop under the enforcer of the lab', () => {
       expect(output).toMatch(/denied request.*stopped/s)
       expect([applied !== '', applied.includes('default-deny')]).toEqual([appliesOthers, false])
       await admitAll()
-      await shell('kubectl delete networkpolicy -A --all')
+      await shell("kubectl delete networkpolicy -A -l '!portolan.dev/bridge' && kubectl delete networkpolicy -A --all")
       await shop.enforcer.settle()
     },
   )

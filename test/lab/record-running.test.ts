@@ -152,7 +152,7 @@ describeLab('portolan record in a cluster that is already running', () => {
 
   test('the advice is to apply, record again and verify, without a trial', () => {
     expect(flat(first.stdout)).toMatch(
-      /Apply portolan policy print .* kubectl .* portolan record policies -n bank .* portolan policy verify/,
+      /Apply portolan policy apply policies -n bank .* portolan record policies -n bank .* portolan policy verify/,
     )
     expect(first.stdout).not.toContain('trial')
   })

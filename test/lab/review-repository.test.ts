@@ -97,7 +97,7 @@ describeLab('a Kustomize tree', () => {
       'ready',
       [],
     ])
-    expect(deployment.apply[0]).toContain(`policy print ${path('overlays/portolan-policies')} -n desk |`)
+    expect(deployment.apply).toEqual([`portolan policy apply ${path('overlays/portolan-policies')} -n desk --yes`])
     expect((await review('overlays', ...newClient)).status).toBe('ready')
   })
 

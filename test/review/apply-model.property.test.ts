@@ -1,6 +1,8 @@
 /** Every change between two small sets of policies keeps the guarantee of `policy apply`, in every state of its objects. */
 import { expect, test } from 'vitest'
+import { buildCluster } from '#objects/manifests/build-cluster'
 import type { RolloutPlan, RolloutRequest } from '#policies/apply/plan-rollout'
+import { safeSyncOrder } from '#policies/apply/sync-order'
 import {
   admitting,
   afterWrites,
@@ -9,6 +11,7 @@ import {
   owned,
   planFor,
   podManifest,
+  rawOf,
   writesOf,
 } from '../support/apply-model'
 import { allows } from '../support/plain-network-policy'
@@ -115,6 +118,26 @@ test('every state of every change allows what both versions allow, and denies wh
   const applied = changes.filter((change) => expectSafeApply(change.applied, change.files) !== undefined)
   // The others have a crossed connection.
   expect(applied).toHaveLength(1657)
+}, 0)
+
+test('a sync without a bridge is called safe only if no mix of the two versions cuts a call', () => {
+  const parsedOf = (policies: readonly Manifest[]) => [
+    ...buildCluster(policies.map(rawOf)).value.networkPolicies.values(),
+  ]
+  for (const { applied, files } of changes) {
+    if (safeSyncOrder(parsedOf(applied), parsedOf(files)) !== 'any') continue
+    const named = (policies: readonly Manifest[], name: string) =>
+      policies.filter(({ metadata }) => metadata.name === name)
+    const mixes = [
+      [...named(applied, 'p0'), ...named(files, 'p1')],
+      [...named(files, 'p0'), ...named(applied, 'p1')],
+    ]
+    const kept = accessOf(applied) & accessOf(files)
+    expect(
+      mixes.map((mix) => kept & ~accessOf(mix)),
+      JSON.stringify({ applied, files }),
+    ).toEqual([0, 0])
+  }
 }, 0)
 
 test('a run that is killed after any write is finished by the next one, also with other files', () => {

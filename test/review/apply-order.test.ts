@@ -1,44 +1,59 @@
-/** In which order a review applies two policies that each allow a part of one connection, or may allow it. */
+/** The next step for files whose policies have no safe order: `policy apply` has a bridge, and a merge gets a trial. */
 import { expect, test } from 'vitest'
 import { finishReview } from '../simulation/finish-review'
 import { runPrintedCommands } from '../simulation/run-printed-commands'
 import { call, hosts, reviewed } from '../simulation/small-shop'
 import type { Host } from '../simulation/world'
-import { outside, policy, reviewer, workload } from '../support/review'
+import { shop as statedShop } from '../support/stated-cases'
+import { statedCluster } from '../support/stated-cluster'
 
-const node = (name: string, address: string): string =>
-  `---\napiVersion: v1\nkind: Node\nmetadata: {name: ${name}}\nstatus: {addresses: [{type: InternalIP, address: ${address}}]}\n`
-const addresses = ['192.168.10.11', '192.168.10.12']
+const unwrapped = (text: string): string => text.replaceAll(/\s+/g, ' ')
 
-/** The review of `pay/web`, which both nodes call. Each argument is the pod selector and the blocks of one policy. */
-function orderOf(...policies: [selector: string, blocks: string[]][]): string {
-  const files = policies.map(([selector, blocks], at) => {
-    const peers = blocks.map((block) => `{ipBlock: {cidr: ${block}/32}}`).join(', ')
-    const spec = `podSelector: ${selector}\npolicyTypes: [Ingress]\ningress: [{from: [${peers}], ports: [{port: 443}]}]`
-    return [`nodes-${at}.yaml`, policy(`nodes-${at}`, spec)]
-  })
-  const { run } = reviewer({
-    flows: addresses.map((address) => outside('web', 'INGRESS', address)),
-    objects: workload('web') + addresses.map((address, at) => node(`node-${at}`, address)).join(''),
-    files: Object.fromEntries(files),
-  })
-  const result = run({ allow: run().items.map(({ id }) => id) })
-  expect(result.status).toBe('ready')
-  return result.everyPod
+/** A closed shop whose policies are applied. With `isOfFlux`, they have the label of a Kustomization. */
+async function appliedShop(isOfFlux: boolean) {
+  const cluster = statedCluster(statedShop)
+  await cluster.close()
+  const { out } = await cluster.run('policy', 'print', './policies')
+  const label = isOfFlux ? '    kustomize.toolkit.fluxcd.io/name: apps\n' : ''
+  cluster.write('applied.yaml', out.replaceAll(/^ {2}labels:\n/gm, `$&${label}`))
+  return cluster
 }
 
-const web = '{matchLabels: {app: web}}'
-
-test('two policies that each allow every address need no trial', () => {
-  expect(orderOf([web, addresses], [web, addresses])).toBe('last')
+test('a merge that moves a rule is offered a trial first, and one that only adds a rule is not', async () => {
+  const { print, path } = await appliedShop(true)
+  const added = await print('--from', './applied.yaml', '--allow', 'shop/web -> 198.51.100.20:443')
+  expect(unwrapped(added.out)).toContain('Merge the files into Git, for Kustomization apps')
+  expect(added.out).not.toContain('--trial')
+  const moved = unwrapped((await print('--from', './applied.yaml', '--allow', 'shop/* -> shop/*:*')).out)
+  expect(moved).toMatch(/can cut an allowed call for a moment.* deploy the baseline in a commit of its own/)
+  expect(moved).toContain(`portolan policy apply ${path('policies')} -n shop --trial 1d End the trial`)
 })
 
-test('two policies that each allow one address are applied under a trial', () => {
-  expect(orderOf([web, [addresses[0]]], [web, [addresses[1]]])).toBe('on-trial')
+test('the same change needs no trial if policy apply deploys it', async () => {
+  const { print } = await appliedShop(false)
+  const { out } = await print('--from', './applied.yaml', '--allow', 'shop/* -> shop/*:*')
+  expect(out).toMatch(/^Apply +portolan policy apply \S+ -n shop$/m)
+  expect(out).not.toContain('--trial')
 })
 
-test('a policy that leaves one address to a rule for every pod is applied under a trial', () => {
-  expect(orderOf([web, [addresses[0]]], ['{}', [addresses[1]]])).toBe('on-trial')
+test('policy allow prints that command for the changed namespaces', async () => {
+  const { run, path } = await appliedShop(false)
+  const { out } = await run('policy', 'allow', 'shop/web', '198.51.100.20:443', './policies')
+  expect(out).toContain(`portolan policy apply ${path('policies')} -n shop\n`)
+})
+
+test('a review without a record names an applied policy that the files have lost', async () => {
+  const { run, read, write } = await appliedShop(false)
+  write(
+    'left.yaml',
+    read('applied.yaml')
+      .split('---\n')[1]
+      .replace(/^ {2}name: .*/m, '  name: left'),
+  )
+  const inputs = ['cluster', 'applied', 'left'].flatMap((name) => ['--from', `./${name}.yaml`])
+  expect(unwrapped((await run('policy', 'review', './policies', '-A', ...inputs)).out)).toMatch(
+    /no longer in the files: NetworkPolicy \w+\/left/,
+  )
 })
 
 test.each(['eks-auto', 'cilium'] as const)(
@@ -59,6 +74,6 @@ test.each(['eks-auto', 'cilium'] as const)(
     await runPrintedCommands(shop)
     const { out } = await shop.run('policy', 'review', './policies', '-A', ...shop.inputs)
 
-    expect(out).toContain('kubectl apply -l portolan.dev/default-deny')
+    expect(out).toContain('portolan policy apply')
   },
 )

@@ -1,4 +1,5 @@
 /** The review under kube-router, which needs a moment for a new pod and for a rule that moves. */
+import { readdirSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import {
   backupCall,
@@ -82,26 +83,36 @@ describe('a new pod', () => {
 describe('an apply', () => {
   const warning = /moves rules within NetworkPolicy data\/backup-cronjob, so kube-router can refuse/
 
-  test('says that it can refuse calls if a new rule comes before an applied one', async () => {
-    const { print, record, refused } = await closedData()
+  /** The review of a new rule, if Flux has applied the policies. */
+  async function printForFlux(pattern: string, edit?: (objects: string) => string): Promise<string> {
+    const { print, record, refused, path, read, write } = await closedData(edit)
+    const names = readdirSync(path('applied'), { recursive: true, encoding: 'utf8' })
+    for (const name of names.filter((one) => one.endsWith('.yaml')).map((one) => `applied/${one}`))
+      write(name, read(name).replace('labels: {', '$&kustomize.toolkit.fluxcd.io/name: apps, '))
     record(refused.map((flow) => later(flow, 0, success)))
-    expect(await print('--allow', 'data/backup -> 198.51.100.20:80')).toMatch(warning)
+    return print('--allow', pattern)
+  }
+
+  test('by a merge is offered a trial if a new rule comes before an applied one', async () => {
+    const text = await printForFlux('data/backup -> 198.51.100.20:80')
+    expect(text).toMatch(warning)
+    expect(text).toContain('--trial 1d')
   })
 
-  test('says so for the earlier files if the objects have no policy', async () => {
-    const { run } = await closedData()
-    const command = 'policy review ./policies -n data --from ./cluster.yaml --flows ./before.jsonl --allow'
-    expect(unwrapped((await run(command, 'data/backup -> 198.51.100.20:80')).out)).toMatch(warning)
+  test('by policy apply bridges that rule', async () => {
+    const { print, record, refused, run } = await closedData()
+    record(refused.map((flow) => later(flow, 0, success)))
+    expect(await print('--allow', 'data/backup -> 198.51.100.20:80')).not.toMatch(warning)
+    const { out } = await run('policy apply ./policies --dry-run --from ./cluster.yaml --from ./applied')
+    expect(out).toContain("1 temporary policy keeps today's access")
   })
 
   test.each([
     ['if no rule moves', undefined, 'data/backup -> data/redis:6380'],
     ['under another plugin', withoutPlugin, 'data/backup -> 198.51.100.20:80'],
   ])('does not say so %s', async (_, edit, pattern) => {
-    const { print, record, refused } = await closedData(edit)
-    record(refused.map((flow) => later(flow, 0, success)))
-    const text = await print('--allow', pattern)
-    expect(text).toContain('policy print')
+    const text = await printForFlux(pattern, edit)
+    expect(text).toContain('Merge the files')
     expect(text).not.toContain('moves rules')
   })
 })

@@ -103,7 +103,7 @@ spec:
     })
     const { out } = await enforce('--except', 'dev/report -> payments/db:5432')
     expect(out).toContain('No traffic was checked.')
-    expect(out).toMatch(/kubectl apply -f \S+never-dev-to-payments-/)
+    expect(out).toMatch(/portolan policy apply \S+ --deny-policies/)
   })
 
   test.each([
@@ -279,15 +279,28 @@ describe('later decisions', () => {
   })
 
   test('removing an exception denies its connections again, and deletes the policy that it needed', async () => {
-    const { review, denyFiles, denyText, write, evaluate } = denyCluster()
+    const { review, denyFiles, denyText, write, evaluate, run } = denyCluster()
     const exception = 'dev/tests -> payments/api:8080'
     await review('--enforce', devToPayments, '--except', exception)
     expect(denyFiles()).toHaveLength(2)
     write('applied.yaml', denyText())
     const { apply } = await review('--remove', exception, '--from', './applied.yaml')
     expect(denyFiles()).toHaveLength(1)
-    expect(apply.denyPolicies.deletions).toEqual([
-      expect.stringMatching(/^kubectl delete clusternetworkpolicy\.policy\.networking\.k8s\.io never-dev-\S+-2$/),
+    const [, ...words] = apply.denyPolicies.deletions[0].split(' ')
+    const plan = await run(
+      ...words,
+      '--adopt',
+      '--dry-run',
+      '--from',
+      './cluster.yaml',
+      '--from',
+      './applied.yaml',
+      '-o',
+      'json',
+    )
+    expect(JSON.parse(plan.out).changes).toEqual([
+      { policy: expect.stringMatching(/^ClusterNetworkPolicy never-dev-\S+-1$/), action: 'update' },
+      { policy: expect.stringMatching(/^ClusterNetworkPolicy never-dev-\S+-2$/), action: 'delete' },
     ])
     expect(await evaluate('dev/deploy/tests', 'payments/deploy/api:8080')).toBe(1)
   })

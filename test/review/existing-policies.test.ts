@@ -86,7 +86,7 @@ describe('the open policy of a release that only the cluster has', () => {
   test('does not hold back the files that must be applied before it goes', async () => {
     const cluster = statedCluster(sketch)
     expect((await cluster.close()).code).toBe(1)
-    expect((await cluster.print()).out).toContain('kubectl apply')
+    expect((await cluster.print()).out).toContain('policy apply')
   })
 
   test('admits its calls without further rules once the user keeps it', async () => {

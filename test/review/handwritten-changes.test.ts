@@ -48,12 +48,6 @@ test('the commands cover the whole directory despite a handwritten policy and a 
   write('policies/b/own.yaml', policy('own', 'podSelector: {matchLabels: {app: db}}', 'b'))
   write('policies/notes.json', '{"team": "b"}')
   const { apply } = await review()
-  // The handwritten policy isolates b/db, and has no rule for its client.
-  expect(apply.enforce).toEqual([
-    `portolan policy print ${path('policies')} | kubectl apply --dry-run=server -f -`,
-    `portolan policy print ${path('policies')} --trial 1d | kubectl apply -f -`,
-    `portolan policy print ${path('policies')} | kubectl apply -f -`,
-    'kubectl delete networkpolicy -A -l portolan.dev/rollout',
-  ])
+  expect(apply.enforce).toEqual([`portolan policy apply ${path('policies')} --yes`])
   expect(apply.omittedNamespaces).toBeUndefined()
 })

@@ -39,9 +39,10 @@ test('an applied policy that a group has replaced is no bypass', async () => {
   expect([result.code, titlesOf(result, 'applied-policy-open')]).toEqual([0, []])
 })
 
-test('the advice to delete such a policy follows the commands that apply the files', async () => {
+test('the command that applies the files also deletes such a policy', async () => {
   const { out } = await accessCase('group-entrance').print('--group', 'shop/*')
-  expect(out.replaceAll(/\s+/g, ' ')).toMatch(/kubectl apply .* nothing prunes it: .* Keep it until the files/)
+  expect(out.replaceAll(/\s+/g, ' ')).toMatch(/Applied, but no longer in the files: .* Apply portolan policy apply/)
+  expect(out).not.toContain('nothing prunes it')
 })
 
 test('a change that widens a selector is not verified', async () => {

@@ -92,16 +92,4 @@ describe('rules for names', () => {
   test('can start with an underscore on EKS', async () => {
     expect((await recordShop(calling('eks-auto', ['_dc-mx.example.com'])).review('--allow', 'usual')).code).toBe(0)
   })
-
-  test.each([
-    ['gke', true],
-    ['eks-auto', true],
-    ['cilium', false],
-  ] as const)(
-    'on %s, are enforced under a short trial, because their policy lacks DNS: %s',
-    async (platform, expected) => {
-      const { out } = await recordShop(calling(platform, ['api.example.com'])).print('--allow', 'usual')
-      expect(out.split('Or enforce now')[1].includes('--trial')).toBe(expected)
-    },
-  )
 })

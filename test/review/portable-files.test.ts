@@ -218,7 +218,7 @@ test.each(['a,b', 'a"b'])('the steps of an apply quote the directory %s', async 
   copyPolicies(name)
   const input = ['--from', './cluster.yaml', '--flows', './flows.jsonl']
   const { out } = await run('policy', 'review', `./${name}`, '-n', 'shop', ...input)
-  expect(out).toContain(`portolan policy print '${path(name)}' -n shop | `)
+  expect(out).toContain(`portolan policy apply '${path(name)}' -n shop`)
 })
 
 test.each([

@@ -1,7 +1,7 @@
 /** `policy print`, and the steps of an apply that use it. */
 import { loadAll } from 'js-yaml'
 import { describe, expect, test } from 'vitest'
-import { streamOf } from '../support/printed-stream'
+import { policiesOfApply } from '../support/printed-stream'
 import { policy } from '../support/review'
 import { shop } from '../support/stated-cases'
 import { statedCluster } from '../support/stated-cluster'
@@ -167,42 +167,20 @@ describe('the steps of an apply', () => {
     await close()
     record({ ...company, calls: [...company.calls, ['d/db', 'd/web', 8080]] })
     const { code, apply } = await review()
-    const print = `portolan policy print ${path('policies')} -n a -n b -n c`
     expect([code, apply.watch]).toEqual([
       1,
-      [
-        `${print} | kubectl apply --dry-run=server -f -`,
-        `${print} --trial 7d | kubectl apply -f -`,
-        `${print} | kubectl apply -f -`,
-      ],
+      [`portolan policy apply ${path('policies')} -n a -n b -n c --trial 7d --yes`],
     ])
   })
 
-  test('are three for any number of namespaces, also beside a policy of one that stays open', async () => {
+  test('are one for any number of namespaces, also beside a policy of one that stays open', async () => {
     const { review, write } = statedCluster({ ...company, workloads: [...company.workloads, 'open/web'] })
     const start = teams.flatMap((team) => ['--start', team])
     const { items } = await review(...start, '--allow', 'usual')
     write('policies/open/web.yaml', policy('web', forWeb, 'open'))
     const { apply } = await review(...items.flatMap(({ id }) => ['--allow', id]))
-    const namespaces = (await streamOf(apply.enforce.at(-1))).map(({ metadata }) => metadata.namespace)
-    expect([apply.watch.length, apply.enforce.length, [...new Set(namespaces)]]).toEqual([3, 3, teams])
-  })
-
-  test('use a short trial if a handwritten rule for every pod replaces that of a workload', async () => {
-    const { close, copyPolicies, read, write, review } = statedCluster(company)
-    await close()
-    copyPolicies('applied')
-    const file = 'policies/a/a.db-deployment.networkpolicy.yaml'
-    write(file, read(file).replace(/^ {2}ingress:\n(?: {4}.*\n)+/m, ''))
-    const rule = 'ingress: [{from: [{podSelector: {matchLabels: {app: web}}}], ports: [{port: 8080}]}]'
-    write('policies/a/all.yaml', policy('all', `podSelector: {}\n${rule}`, 'a'))
-    const { apply } = await review('-n', 'a', '--from', './applied')
-    expect(apply.enforce).toEqual([
-      expect.stringContaining('-n a | kubectl apply --dry-run=server'),
-      'portolan policy trial -n a --for 1d | kubectl apply -f -',
-      expect.stringMatching(/-n a \| kubectl apply -f -$/),
-      "kubectl delete networkpolicy -n a -l 'portolan.dev/trial in (a)'",
-    ])
+    const namespaces = (await policiesOfApply(apply.enforce[0])).map(({ metadata }) => metadata.namespace)
+    expect([apply.watch.length, apply.enforce.length, [...new Set(namespaces)]]).toEqual([1, 1, teams])
   })
 
   test('do not print the policies of an export that lies in the directory', async () => {
@@ -210,7 +188,7 @@ describe('the steps of an apply', () => {
     await close()
     write('policies/export.yaml', `${policy('stale', forWeb, 'b')}---\n${exportedPod}`)
     const { apply } = await review('--from', './policies/export.yaml')
-    const names = namesOf(await streamOf(apply.watch[0]))
+    const names = namesOf(await policiesOfApply(apply.watch[0]))
     expect(names).toContain('b/web-deployment')
     expect(names).not.toContain('b/stale')
   })

@@ -189,9 +189,9 @@ test('in an enforced namespace, an undecided item holds up only the files that t
         ...words,
       ])
     ).out
-  expect(await print('--allow', 'febf6d34')).toMatch(/^NOT READY.*\nApply +portolan policy print/s)
-  expect(await print()).toMatch(/^NOT READY.*\nApply +portolan policy print/s)
+  expect(await print('--allow', 'febf6d34')).toMatch(/^NOT READY.*\nApply +portolan policy apply/s)
+  expect(await print()).toMatch(/^NOT READY.*\nApply +portolan policy apply/s)
   const closing = await print('--remove', '52139ab5')
   expect(closing).toContain('Do not apply the files of shop')
-  expect(closing).not.toContain('kubectl apply')
+  expect(closing).not.toContain('policy apply')
 })

@@ -132,10 +132,8 @@ test('a new service has metrics and tracing, and nothing that was not taken', ()
   expect(reachOfNewService(closed, 'cart')).toEqual([true, true, false])
 })
 
-test('no prefix of the printed rollout denies a wanted connection, as it would without the trial', async () => {
-  expect(output).toMatch(
-    /enforce now:\n.*dry-run.* && portolan policy print \S+ --trial 1d .* && portolan policy print [^&]* && kubectl delete/,
-  )
+test('no prefix of a rollout with kubectl denies a wanted connection, as it would without the trial', async () => {
+  expect(output).toMatch(/enforce now:\n +portolan policy apply \S+\n/)
   const trials = parsePolicies([(await runWords(['policy', 'print', closed, '--trial', '1d', '--from', objects])).out])
   expect(trials.filter(({ metadata }) => 'portolan.dev/rollout' in metadata.labels)).toHaveLength(2 * 28)
   const files = policiesIn(closed)

@@ -1,6 +1,6 @@
 import { appendFileSync, chmodSync, readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { streamOf } from '../support/printed-stream'
+import { policiesOfApply } from '../support/printed-stream'
 import { copyOf } from '../support/review-repositories'
 import { runWords } from '../support/run-words'
 
@@ -72,10 +72,10 @@ test.each(['upstream/no-namespace', 'upstream/mixed-kinds'])(
   'the allow rules are applied to the namespace before the default deny: %s',
   async (name) => {
     const { apply } = JSON.parse((await copyOf(name).review('--allow', 'all', '-o', 'json')).out).deployment
-    const [first, whole] = [await streamOf(apply[1]), await streamOf(apply[2])]
-    expect(new Set(whole.map(({ metadata }) => metadata.namespace))).toEqual(new Set(['shop']))
-    expect(whole.slice(0, first.length)).toEqual(first)
-    expect(whole.slice(first.length).map(({ spec }) => spec.podSelector ?? spec.endpointSelector)).toContainEqual({})
-    expect(first.map(({ spec }) => spec.podSelector ?? spec.endpointSelector)).not.toContainEqual({})
+    const policies = await policiesOfApply(apply[0])
+    const isDefaultDeny = policies.map(({ spec }) => JSON.stringify(spec.podSelector ?? spec.endpointSelector) === '{}')
+    expect(new Set(policies.map(({ metadata }) => metadata.namespace))).toEqual(new Set(['shop']))
+    expect([isDefaultDeny[0], isDefaultDeny.at(-1)]).toEqual([false, true])
+    expect(isDefaultDeny).toEqual(isDefaultDeny.toSorted())
   },
 )

@@ -3,7 +3,7 @@
 import { readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { itemId } from '#policies/store/item-id'
-import { streamOf } from '../support/printed-stream'
+import { policiesOfApply } from '../support/printed-stream'
 import {
   allowAll,
   applied,
@@ -34,7 +34,7 @@ describe('a plain directory', () => {
     )
     write('p/.portolan.yaml', 'exclude: [desk/cut.yaml]\n')
     const { status, deployment } = await review('p/desk')
-    const names = (await streamOf(deployment.apply.at(-1))).map(({ metadata }) => metadata.name)
+    const names = (await policiesOfApply(deployment.apply[0])).map(({ metadata }) => metadata.name)
     expect(status).toBe('ready')
     expect(names).toContain('db-deployment')
     expect(names).not.toContain('cut')
@@ -80,25 +80,16 @@ describe('a plain directory', () => {
 
   test('does not take its own files for the applied policies', async () => {
     const { out } = await run('neighbours', '--from', path('neighbours'), '--ignore-unsupported')
-    expect(out).toMatch(/^READY[\s\S]*Apply +portolan policy print/)
+    expect(out).toMatch(/^READY[\s\S]*Apply +portolan policy apply/)
     expect(out).not.toContain('It has the policies')
   })
 
-  test('says whether the cluster has its policies, and applies the default deny last', async () => {
+  test('says whether the cluster has its policies, and prints one command to apply them', async () => {
     expect((await run('neighbours', ...applied)).out).toMatch(/Cluster +It has the policies of the files\./)
     change('applied.yaml', /^( +)- port: /gm, '$1- protocol: TCP\n$1  port: ')
     expect((await review('neighbours', ...applied)).deployment.unapplied).toEqual([])
     const { deployment } = await review('new', ...allowAll)
-    const print = `portolan policy print ${path('new')} -n desk`
-    expect(deployment.apply).toEqual([
-      `${print} | kubectl apply --dry-run=server -f -`,
-      `${print} --first | kubectl apply -f -`,
-      `${print} | kubectl apply -f -`,
-    ])
-    const steps = (await review('deleted', ...allowAll)).deployment.apply
-    const streams = await Promise.all(steps.map(streamOf))
-    const hasDefaultDeny = ({ spec }) => Object.keys(spec.podSelector).length === 0
-    expect(streams.map((policies) => policies.some(hasDefaultDeny))).toEqual([true, false, true])
+    expect(deployment.apply).toEqual([`portolan policy apply ${path('new')} -n desk --yes`])
   })
 
   test('fails for an unused rule only with --fail-on unused', async () => {
@@ -552,7 +543,7 @@ describe('every namespace', () => {
   })
 
   test('gets commands of its own if it is ready, but the cluster lacks its policies', async () => {
-    expect((await run('p', '-A')).out).toMatch(/portolan policy print \S+ (?:-n desk )?--first/)
+    expect((await run('p', '-A')).out).toMatch(/portolan policy apply \S+/)
   })
 
   test('has its table of who may reach whom in Markdown, also if nothing is left to do', async () => {

@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { call, policy, reviewer, workload } from '../support/review'
+import { policy } from '../support/review'
 import { open } from '../support/review-cases'
 import { runWords } from '../support/run-words'
 
@@ -85,10 +85,8 @@ describe('the summary', () => {
 
   test('offers to watch for a week or to enforce now, and only the first starts a trial', async () => {
     const { apply } = JSON.parse(await print(...closing, '-o', 'json'))
-    expect(apply.watch[1]).toMatch(/^portolan policy print .* --trial 7d \| kubectl apply -f -$/)
-    // Without a trial, the default deny must come last.
-    expect(apply.enforce[1]).toContain(' --first | ')
-    expect(apply.enforce.toSpliced(1, 1)).toEqual(apply.watch.toSpliced(1, 1))
+    expect(apply.watch).toEqual([expect.stringMatching(/^portolan policy apply \S+ -n shop --trial 7d --yes$/)])
+    expect(apply.enforce).toEqual([apply.watch[0].replace(' --trial 7d', '')])
   })
 
   test('starts with a connection that the cluster blocks and the files allow, and the status stays', async () => {
@@ -189,14 +187,8 @@ test('a summary says that a connection which you block was in regular use', asyn
   )
 })
 
-test('the web UI and the command both apply files under a trial if no order is safe', async () => {
-  const { print: printCase, root: directory } = open('code/apply-order')
-  const read = (file: string): string => readFileSync(join(directory, file), 'utf8').replaceAll(': shop', ': pay')
-  const files = Object.fromEntries(readdirSync(directory).map((file) => [file, read(file)]))
-  const { run } = reviewer({ flows: call('web', 'db', 5432), files, objects: workload('web') + workload('db') })
-  const accepted = run().items.map(({ id }) => id)
-  expect(run({ allow: accepted })).toMatchObject({ status: 'ready', everyPod: 'on-trial' })
-  expect((await printCase()).out).toMatch(/enforce now:\n[^&]* && portolan policy print [^&]* --trial 1d/)
+test('policies that have no safe order need no trial, because the apply has a bridge', async () => {
+  expect((await open('code/apply-order').print()).out).toMatch(/enforce now:\n +portolan policy apply \S+ -n shop\n/)
 })
 
 test('a guarantee does not claim a default deny that is only assumed', async () => {

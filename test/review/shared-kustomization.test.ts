@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { defaultDenyLabel } from '#policies/reconcile/own-policies'
 import { decisions, shop } from '../support/stated-cases'
 import { statedCluster } from '../support/stated-cluster'
 
@@ -14,17 +13,24 @@ test('a rule for every pod is applied before the rules that it replaces are remo
   cluster.copyPolicies('applied')
   // Only shop gets a rule for every pod, and payments comes first by its name.
   const { code, out } = await cluster.print('--from', './applied', '--allow', 'shop/* -> payments/gateway:8080')
-  const [commands = ''] = /portolan policy print .*/.exec(out) ?? []
-  expect([
-    code,
-    commands.replaceAll(`portolan policy print ${cluster.path('policies')}`, 'print').split(' && '),
-  ]).toEqual([
+  expect([code, /portolan policy apply .*/.exec(out)?.[0]]).toEqual([
     0,
-    [
-      'print | kubectl apply --dry-run=server -f -',
-      `print -n shop | kubectl apply -l ${defaultDenyLabel} -f -`,
-      'print -n payments --first | kubectl apply -f -',
-      'print | kubectl apply -f -',
-    ],
+    `portolan policy apply ${cluster.path('policies')}`,
   ])
+  const plan = await cluster.run(
+    'policy',
+    'apply',
+    './policies',
+    '--dry-run',
+    '--adopt',
+    '--from',
+    './cluster.yaml',
+    '--from',
+    './applied',
+    '-o',
+    'json',
+  )
+  const stepOf = (name: string): number =>
+    JSON.parse(plan.out).steps.findIndex(({ writes }) => writes.some(({ policy }) => policy.includes(name)))
+  expect(stepOf('shop/zz-default-deny-egress')).toBeLessThan(stepOf('shop/web-deployment'))
 })

@@ -471,7 +471,7 @@ async function withUnappliedRepair() {
 }
 
 /** A command for the whole directory has no -n. */
-const appliesData = /policy print \S+ (?:\||[^|]*-n data)/
+const appliesData = /policy apply \S+(?:\n|[^\n]*-n data)/
 
 test('a later review still prints the command that applies a repair in a partly closed namespace', async () => {
   const { review } = await withUnappliedRepair()

@@ -1,9 +1,9 @@
-/** The sixth invariant: the printed `kubectl` commands cut no wanted connection, if they are run from top to bottom. */
-import { readFileSync } from 'node:fs'
+/** The sixth invariant: no state on the way of the printed commands cuts a wanted connection, or opens a forbidden one. */
 import { parsePolicies } from '../support/plain-network-policy'
 import { isGivenUp, recordedConnections } from './check-claims'
 import { evaluatorOf, type Policy } from './evaluator'
-import { refute, type Session } from './session'
+import { refute, type Session, Violation } from './session'
+import { objectsOf, printObjects } from './world-objects'
 
 /** The cluster of the session stays as it is. */
 export async function runPrintedCommands(session: Session): Promise<void> {
@@ -13,8 +13,8 @@ export async function runPrintedCommands(session: Session): Promise<void> {
   const wanted = recordedConnections(session).filter(
     (one) => allowedNow(one) && allowedByFiles(one) && !isGivenUp(session, one),
   )
+  const forbidden = session.probes.filter((one) => !allowedNow(one) && !allowedByFiles(one))
   if (await refusesDeletedRule(session, out)) return
-  const hasWrittenPolicies = session.applied.some((policy) => hasLabel(policy, 'app.kubernetes.io/managed-by'))
   // To enforce at once is an alternative to the trial that is printed above it.
   const [watching = '', enforcing] = out.split('Or enforce now:')
   const [fixes = ''] = watching.split(/^Apply /m)
@@ -22,21 +22,24 @@ export async function runPrintedCommands(session: Session): Promise<void> {
     let applied = session.applied
     for (const command of commandsIn(text)) {
       const states = await runCommand(session, applied, command)
-      // A rule can move between two applied policies, and only both together have it then.
-      for (const state of hasWrittenPolicies ? states.slice(-1) : states) {
+      const [before, after] = [applied, states.at(-1) ?? applied].map((state) => evaluatorOf(platform, state))
+      // An applied policy that the files lack can stay, and a deleted one can open its pods.
+      const closed = command.includes('policy apply') ? forbidden.filter((one) => !before(one) && !after(one)) : []
+      for (const state of states) {
         const allows = evaluatorOf(platform, state)
         refute(
           'printed-command-cuts',
           command,
           wanted.find((one) => !allows(one)),
         )
+        refute('printed-command-opens', command, closed.find(allows))
       }
       applied = states.at(-1) ?? applied
     }
   }
 }
 
-/** After a pull request has deleted the rule of a line, the review warns, and `policy print` gives kubectl nothing. */
+/** After a pull request has deleted the rule of a line, the review warns, and no command deploys the files. */
 async function refusesDeletedRule(session: Session, review: string): Promise<boolean> {
   const hasPullRequest = session.log.some((line) => line.startsWith('# Pull request'))
   if (!hasPullRequest || !/do\s+not\s+follow\s+its\s+lines/.test(review)) return false
@@ -45,20 +48,20 @@ async function refusesDeletedRule(session: Session, review: string): Promise<boo
 }
 
 function commandsIn(text: string): string[] {
-  const lines = text.match(/(?:portolan policy (?:print|trial)|kubectl (?:apply|delete)) .*/g) ?? []
-  return lines.flatMap((line) => line.split(' && ')).filter((command) => command.includes('kubectl '))
+  const lines = text.match(/(?:portolan policy (?:apply|trial)|kubectl delete) .*/g) ?? []
+  return lines.flatMap((line) => line.split(' && ')).filter((command) => /kubectl |policy apply /.test(command))
 }
 
 const keyOf = ({ kind, metadata }: Policy): string => `${kind.toLowerCase()} ${metadata.namespace}/${metadata.name}`
 
-/** Returns the policies of the cluster after each object that a command applies. */
+/** Returns the policies of the cluster after each object that a command writes. */
 async function runCommand(
   session: Session,
   applied: readonly Policy[],
   command: string,
 ): Promise<(readonly Policy[])[]> {
   const [kubectl = [], portolan] = command.split(' | ').map(wordsOf).reverse()
-  if (kubectl.includes('--dry-run=server')) return []
+  if (kubectl[0] === 'portolan') return replayApply(session, applied, kubectl.slice(1))
   const valuesOf = (flag: string): string[] => kubectl.filter((_, at) => kubectl[at - 1] === flag)
   const [[namespace], [selector]] = [valuesOf('-n'), valuesOf('-l')]
   if (kubectl[1] === 'delete') {
@@ -68,22 +71,50 @@ async function runCommand(
         : hasLabel(policy, selector) && (namespace ?? policy.metadata.namespace) === policy.metadata.namespace
     return [applied.filter((policy) => !isDeleted(policy))]
   }
-  const texts = portolan
-    ? [await printStream(session, portolan)]
-    : valuesOf('-f').map((path) => readFileSync(path, 'utf8'))
-  const added = parsePolicies(texts).filter(
-    (policy) => policy.kind.endsWith('Policy') && (selector === undefined || hasLabel(policy, selector)),
-  )
+  const added = parsePolicies([(await session.run(...portolan.slice(1), '--from', './objects.json')).out])
   if (added.length === 0) throw new Error(`kubectl gets no object from: ${command}`)
   return added.map((_, at) => [
     ...new Map([...applied, ...added.slice(0, at + 1)].map((policy) => [keyOf(policy), policy])).values(),
   ])
 }
 
-/** Only a trial reads the cluster. */
-async function printStream(session: Session, [, ...words]: readonly string[]): Promise<string> {
-  const isTrial = words.includes('trial') || words.includes('--trial')
-  return (await session.run(...words, ...(isTrial ? ['--from', './objects.json'] : []))).out
+/** Plans `policy apply` for an export with these policies, and makes its writes. A plugin can take those of a step in any order. */
+async function replayApply(
+  session: Session,
+  applied: readonly Policy[],
+  words: readonly string[],
+): Promise<(readonly Policy[])[]> {
+  const { world, day, hasDenyRules } = session
+  session.write('applying.json', printObjects([...objectsOf(world, day, hasDenyRules), ...applied]))
+  const { code, out, err } = await session.run(
+    ...words,
+    '--adopt',
+    '--dry-run',
+    '--from',
+    './applying.json',
+    '-o',
+    'json',
+  )
+  const { steps, refusals } = JSON.parse(out || '{}')
+  // These refusals depend on the policies, write nothing, and name the way forward.
+  if (refusals?.some(({ kind }) => kind === 'crossed' || kind === 'deletion-drops-egress')) return []
+  if (code > 1) throw new Violation('printed-command-fails', `${words.join(' ')}: ${err}`)
+  const nameOf = ({ kind, metadata: { namespace, name } }: Policy): string =>
+    `${kind} ${namespace ? `${namespace}/` : ''}${name}`
+  const statesOf = (start: readonly Policy[], writes): (readonly Policy[])[] => {
+    const policies = new Map(start.map((policy) => [nameOf(policy), policy]))
+    return writes.map(({ policy, object }) => {
+      if (object === undefined) policies.delete(policy.replace(/\.\S+ /, ' '))
+      else policies.set(nameOf(object), object)
+      return [...policies.values()]
+    })
+  }
+  const states: (readonly Policy[])[] = []
+  for (const { writes } of steps) {
+    const start = states.at(-1) ?? applied
+    states.push(...statesOf(start, writes.toReversed()).slice(0, -1), ...statesOf(start, writes))
+  }
+  return states
 }
 
 function wordsOf(command: string): string[] {

@@ -11,7 +11,7 @@ export type Manifest = any
 
 export const testOwner = ownerNamed('example.org/shop//policies')
 
-const rawOf = (value: Manifest) => ({
+export const rawOf = (value: Manifest) => ({
   kind: value.kind,
   apiVersion: value.apiVersion,
   value,

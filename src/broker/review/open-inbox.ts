@@ -23,8 +23,8 @@ import {
 } from '#query/inbox/prove-session'
 import { writePullRequest } from '#query/inbox/write-pull-request'
 import { printDecisionCommands, printLinesPlace } from '#query/review/given-decisions'
+import { type ApplyFlags, clusterOptions } from '#sources/apply/apply-command'
 import { planApply } from '#sources/apply/plan-apply'
-import { type ApplyFlags, clusterOptions } from '#sources/apply/trial-commands'
 import { type ChangedFile, listChangedFiles } from '#sources/policies/changed-files'
 import type { PolicyStore } from '#sources/policies/open-policies'
 

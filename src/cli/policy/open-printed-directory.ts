@@ -4,10 +4,12 @@ import { badArgument } from '#base/failure'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { Cluster } from '#objects/model/cluster'
 import { type PolicyObject, policyObjectsOf } from '#policies/apply/policy-object'
 import { isNetworkPolicy, namespaceOf } from '#policies/files/policy-manifest'
 import type { OpenedDirectory } from '#sources/apply/directory-policies'
-import { printedPoliciesOf } from '#sources/apply/printed-policies'
+import { printedPiecesOf, printedPoliciesOf } from '#sources/apply/printed-policies'
+import { readMarks } from '#sources/policies/applied-marks'
 import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
 import type { LoadedObjects } from '../input/read-inputs-objects'
@@ -25,6 +27,22 @@ export async function openPrintedDirectory(io: Io, directory: string, flags: Dir
   if (leftOut.length > 0)
     io.err(`note: the policies of ${escapeControlCharacters(joinWithLimit(leftOut, 5))} are left out\n`)
   return { directory, entry, wanted, policies }
+}
+
+/** A chart names its policies after its release, which only the cluster shows. */
+export async function withReleases(
+  opened: OpenedDirectory,
+  flags: DirectoryFlags,
+  cluster: Cluster,
+): Promise<OpenedDirectory> {
+  const { directory, wanted, entry: given } = opened
+  const hasChart = printedPiecesOf(given.store.repository).some(({ by, slots: [top] }) => !by && top?.kind === 'chart')
+  if (!hasChart) return opened
+  const only = wanted.length === 1 ? wanted[0] : undefined
+  const { charts, download, values, from } = flags
+  const { releases } = readMarks(cluster, only)
+  const entry = await openEntryDirectory(directory, { charts, download, values, snapshots: from, releases }, only)
+  return { ...opened, entry, policies: printedPoliciesOf(entry, wanted).policies }
 }
 
 /** Returns false after it has printed how the files contradict each other. */

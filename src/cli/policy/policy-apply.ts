@@ -16,6 +16,13 @@ export function addPolicyApply(policy: Command, { io, end }: CommandContext): vo
     .description("Make the cluster's policies equal to those of a directory")
     .argument('[DIR]', 'The directory of the policies, or of their cluster', '.')
     .option('-n, --namespace <name>', 'Apply only this namespace; may repeat', repeatableOption(asNamespace))
+    .addOption(
+      new Option('--deny-policies', 'Apply only the deny policies of the guarantees').conflicts([
+        'namespace',
+        'trial',
+        'endTrial',
+      ]),
+    )
     .option('--yes', 'Apply without asking')
     .option('--dry-run', 'Print the plan, and exit with 1 if the cluster differs')
     .addOption(
@@ -43,5 +50,5 @@ export function addPolicyApply(policy: Command, { io, end }: CommandContext): vo
       end(await (await import('./run-apply')).runApply(io, directory, flags)),
     )
   const from = command.options.find(({ long }) => long === '--from')
-  if (from) from.description = 'With --dry-run, an export to read in place of the cluster; may repeat'
+  if (from) from.description = 'An export of the cluster, which --dry-run reads and which is never applied; may repeat'
 }

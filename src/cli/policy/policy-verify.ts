@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { joinWithLimit, pluralize } from '#base/text'
-import { clusterOptions } from '#sources/apply/trial-commands'
+import { clusterOptions } from '#sources/apply/apply-command'
 import type { VerifyPlan } from '#sources/verify/plan-verification'
 import type { CommandContext, ExitCode } from '../command'
 import type { Io } from '../io'

@@ -12,11 +12,16 @@ import { field } from '#policies/words/layout'
 import { layOutRefusal } from '#policies/words/rollout-words'
 import { wordJobDelay } from '#policies/words/trial-words'
 import { writeTerminal } from '#policies/words/write-terminal'
-import { type OpenedDirectory, readDirectoryPolicies } from '#sources/apply/directory-policies'
-import { applyCommand, clusterOptions } from '#sources/apply/trial-commands'
+import { applyCommand, clusterOptions } from '#sources/apply/apply-command'
+import { namespacesOfOpened, type OpenedDirectory, readDirectoryPolicies } from '#sources/apply/directory-policies'
 import type { ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
-import { type ClusterPolicyObjects, type DirectoryFlags, readAppliedPolicies } from './open-printed-directory'
+import {
+  type ClusterPolicyObjects,
+  type DirectoryFlags,
+  readAppliedPolicies,
+  withReleases,
+} from './open-printed-directory'
 import { printTrialInput } from './print-trial'
 import { printManifests, readsCluster, type TrialOutput } from './trial-io'
 
@@ -27,8 +32,8 @@ export async function printFirstTrial(
   { periodMs, output }: { readonly periodMs: number; readonly output: TrialOutput },
 ): Promise<ExitCode> {
   const { directory, wanted } = opened
-  const files = await readDirectoryPolicies(opened)
-  const { objects, context, applied } = await readClusterOrExport(io, flags, files.namespaces)
+  const { objects, context, applied } = await readClusterOrExport(io, flags, namespacesOfOpened(opened))
+  const files = await readDirectoryPolicies(await withReleases(opened, flags, context.cluster))
   const until = printUntil(Date.now() + periodMs)
   const rollout = planRollout(context, applied, {
     ...files,

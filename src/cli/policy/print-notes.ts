@@ -2,7 +2,7 @@
 
 import { printLabeledField, type TerminalStyle } from '#base/terminal'
 import { escapeControlCharacters, joinWithLimit, printLines } from '#base/text'
-import { type ApplyFlags, clusterOptions } from '#sources/apply/trial-commands'
+import { type ApplyFlags, clusterOptions } from '#sources/apply/apply-command'
 
 export type NoteStyle = ApplyFlags & { readonly style: TerminalStyle; readonly isWide: boolean }
 

@@ -1,7 +1,7 @@
 /** Prints a review or the review of a change in the chosen format, and returns its exit status. */
 
 import type { Finding } from '#base/finding'
-import { shellCommand } from '#base/shell-command'
+import { chainCommands, shellCommand } from '#base/shell-command'
 import type { Status } from '#diagnosis/context/report'
 import type { Cluster } from '#objects/model/cluster'
 import { gapMayHideKinds } from '#objects/model/gap'
@@ -22,8 +22,8 @@ import { writeMarkdown } from '#policies/words/write-markdown'
 import { writeTerminal } from '#policies/words/write-terminal'
 import type { ClusterOutput, NamespaceOutput } from '#query/review/printed-result'
 import { resultOfReview } from '#query/review/review-result'
+import { type ApplyFlags, withoutQuestion } from '#sources/apply/apply-command'
 import { planApply } from '#sources/apply/plan-apply'
-import type { ApplyFlags } from '#sources/apply/trial-commands'
 import { type ChangedFile, listChangedFiles } from '#sources/policies/changed-files'
 import { unreadHostsOf, unreadNamesOfDirectory } from '#sources/policies/list-unread'
 import { closedSiblingsOf } from '#sources/policies/open-other-cluster'
@@ -78,10 +78,18 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
     ...(clusters.length > 0 && { clusters }),
     ...(planned && {
       apply: {
-        watch: planned.plan.watch,
-        enforce: planned.plan.enforce,
-        ...(planned.plan.denyPolicies && { denyPolicies: planned.plan.denyPolicies }),
-        ...(planned.plan.endTrial !== undefined && { endTrial: planned.plan.endTrial }),
+        watch: planned.plan.watch.map(withoutQuestion),
+        enforce: planned.plan.enforce.map(withoutQuestion),
+        ...(planned.plan.denyPolicies && {
+          denyPolicies: {
+            ...planned.plan.denyPolicies,
+            commands: planned.plan.denyPolicies.commands.map(withoutQuestion),
+            deletions: planned.plan.denyPolicies.deletions.map(withoutQuestion),
+          },
+        }),
+        ...(planned.plan.endTrial !== undefined && {
+          endTrial: chainCommands(planned.plan.endTrial.map(withoutQuestion)),
+        }),
         ...(planned.plan.others.length > 0 && { omittedNamespaces: planned.plan.others }),
       },
     }),

@@ -18,7 +18,7 @@ import {
   type RepeatingCommands,
 } from '#query/review/given-decisions'
 import { inputFindings } from '#query/review/review-files'
-import { clusterOptions } from '#sources/apply/trial-commands'
+import { clusterOptions } from '#sources/apply/apply-command'
 import { checkClosedNamespaces } from '#sources/policies/absent-namespaces'
 import { guardsOnlyDecisions } from '#sources/policies/code-owners'
 import { openOtherCluster } from '#sources/policies/open-other-cluster'

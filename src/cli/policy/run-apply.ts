@@ -6,6 +6,7 @@ import { shellCommand } from '#base/shell-command'
 import { escapeControlCharacters, joinWithLimit, pluralize } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { gapCoversNamespace, gapMayHideKinds } from '#objects/model/gap'
+import { onlyDenyPolicies } from '#policies/apply/compare-with-files'
 import { listOpenTrials } from '#policies/apply/list-open-trials'
 import { planRollout, type RolloutPlan } from '#policies/apply/plan-rollout'
 import type { PolicyWrite, TrialAction } from '#policies/apply/plan-steps'
@@ -15,14 +16,15 @@ import { printUntil } from '#policies/trial/trial-marks'
 import { type Block, field } from '#policies/words/layout'
 import { layOutDeployedFiles, layOutRefusal, layOutRollout, type RolloutLayout } from '#policies/words/rollout-words'
 import { writeTerminal } from '#policies/words/write-terminal'
-import { readDirectoryPolicies } from '#sources/apply/directory-policies'
+import { applyCommand, clusterOptions } from '#sources/apply/apply-command'
+import { namespacesOfOpened, readDirectoryPolicies } from '#sources/apply/directory-policies'
 import { openPolicyApi } from '#sources/apply/policy-api'
-import { applyCommand, clusterOptions } from '#sources/apply/trial-commands'
 import { validateSteps } from '#sources/apply/validate-steps'
 import { readBack, writeSteps } from '#sources/apply/write-steps'
 import type { ClusterClient } from '#sources/cluster/client'
 import { progressFromOptions } from '#sources/read-text'
 import type { ExitCode } from '../command'
+import { selectsLiveCluster } from '../input/read-inputs-objects'
 import { type Io, sayTo, terminalStyle } from '../io'
 import { isDataFormat, printData } from '../output'
 import { isConfirmed, openCluster } from '../own-pod-options'
@@ -32,9 +34,11 @@ import {
   openPrintedDirectory,
   readAppliedPolicies,
   rejectEmpty,
+  withReleases,
 } from './open-printed-directory'
 
 export type ApplyCommandFlags = DirectoryFlags & {
+  readonly denyPolicies?: true
   readonly yes?: true
   readonly dryRun?: true
   /** In milliseconds, as `wait` is. */
@@ -61,17 +65,18 @@ const exitCodes = { ok: 0, differs: 1, refused: 2, failed: 2 } as const
 type Planned = { readonly rollout: RolloutPlan; readonly report: RolloutReport; readonly layout: RolloutLayout }
 
 export async function runApply(io: Io, directory: string, flags: ApplyCommandFlags): Promise<ExitCode> {
-  if (flags.from !== undefined && !flags.dryRun)
-    throw badArgument('--from reads an export, to which nothing can be written; add --dry-run')
+  const { from, ...withoutExport } = flags
+  const source = flags.dryRun && !selectsLiveCluster(flags) ? flags : withoutExport
   const opened = await openPrintedDirectory(io, directory, flags)
-  if (!(await isConsistent(io, opened, flags, 'nothing was written'))) return exitCodes.refused
-  const files = await readDirectoryPolicies(opened, flags.adopt)
-  const { objects, context, applied } = await readAppliedPolicies(io, flags, files.namespaces)
+  if (!(await isConsistent(io, opened, source, 'nothing was written'))) return exitCodes.refused
+  const { objects, context, applied } = await readAppliedPolicies(io, source, namespacesOfOpened(opened))
+  const all = await readDirectoryPolicies(await withReleases(opened, flags, context.cluster), flags.adopt)
+  const files = flags.denyPolicies ? onlyDenyPolicies(all) : all
   requirePolicies(context, files.namespaces)
 
   const trial = trialActionOf(flags)
   const rollout = planRollout(context, applied, { ...files, trial, opened: flags.open ?? [], usesBridge: flags.bridge })
-  if (rollout.steps.length === 0 && flags.open === undefined) rejectEmpty(opened)
+  if (rollout.steps.length === 0 && flags.open === undefined && !flags.denyPolicies) rejectEmpty(opened)
   const trials = listOpenTrials(applied, rollout.bridge, Date.now())
   const jobDelay =
     trial.kind === 'start'
@@ -83,7 +88,7 @@ export async function runApply(io: Io, directory: string, flags: ApplyCommandFla
   const report = reportRollout(rollout, { owner: files.owner.text, trial, trials, jobDelay: jobDelay ?? null })
   const client = objects.live && (await openCluster(io, flags)).client
   try {
-    const cluster = client ? `${client.context} (${client.server.origin})` : joinWithLimit(flags.from ?? [])
+    const cluster = client ? `${client.context} (${client.server.origin})` : joinWithLimit(from ?? [])
     const planned = { rollout, report, layout: layoutOf(directory, flags, cluster) }
     const isData = isDataFormat(flags.output)
     const print = (blocks: readonly Block[]): void =>
@@ -125,7 +130,11 @@ function trialActionOf({ trial, endTrial }: ApplyCommandFlags): TrialAction {
 
 function layoutOf(directory: string, flags: ApplyCommandFlags, cluster: string): RolloutLayout {
   const { namespace = [], open = [], adopt, trial, endTrial } = flags
-  const permits = [...open.map((name) => shellCommand`--open ${name}`), ...(adopt ? ['--adopt'] : [])]
+  const permits = [
+    ...open.map((name) => shellCommand`--open ${name}`),
+    ...(adopt ? ['--adopt'] : []),
+    ...(flags.denyPolicies ? ['--deny-policies'] : []),
+  ]
   const ofTrial = trial === undefined ? (endTrial ? '--end-trial' : '') : `--trial ${Math.ceil(trial / 86_400_000)}d`
   return {
     cluster,
@@ -134,23 +143,25 @@ function layoutOf(directory: string, flags: ApplyCommandFlags, cluster: string):
     commandWith(added, namespaces = namespace) {
       // No command that repeats a trial may enforce in its place, unless its flag says so.
       const keepsTrial = !added.includes('trial') && (endTrial || added !== '--no-bridge')
-      const words = [applyCommand(directory, namespaces, flags), ...permits, keepsTrial ? ofTrial : '', added]
+      const words = [applyCommand(directory, namespaces, { ...flags, exports: flags.from }), ...permits, keepsTrial ? ofTrial : '', added]
       return words.filter((word) => word !== '').join(' ')
     },
   }
 }
 
 /** Returns the outcome if nothing is to be written. */
-function judgePlan({ report, layout }: Planned, { dryRun }: ApplyCommandFlags): ApplyOutcome | undefined {
+function judgePlan({ report, layout }: Planned, { dryRun, bridge }: ApplyCommandFlags): ApplyOutcome | undefined {
   const { refusals, changes, trial, steps } = report
   const isPending = changes.some(({ deployer }) => deployer !== undefined)
   const refused = { status: 'refused', text: 'Nothing was written.' } as const
-  if (isPending && !dryRun && trial.kind !== 'start') return { ...refused, advice: layOutDeployedFiles(report, layout) }
+  const needsFiles = trial.kind === 'keep' || (trial.kind === 'end' && bridge)
+  if (isPending && !dryRun && needsFiles) return { ...refused, advice: layOutDeployedFiles(report, layout) }
   // A deployer uses no bridge, so its plan needs none.
   if (refusals.length > 0 && !(isPending && steps.length === 0 && trial.kind === 'keep'))
     return { ...refused, advice: refusals.flatMap((refusal) => layOutRefusal(refusal, layout)) }
   if (steps.length > 0 && !dryRun) return undefined
-  if (isPending && !dryRun) return { status: 'ok', text: 'No trial is needed, because the files take no access away.' }
+  if (isPending && !dryRun && trial.kind === 'start')
+    return { status: 'ok', text: 'No trial is needed, because the files take no access away.' }
   return hasDrift(report)
     ? { status: 'differs', text: 'The cluster differs from the files. Nothing was written.' }
     : { status: 'ok', text: 'The cluster has the policies of the files. Nothing was written.' }
@@ -218,9 +229,11 @@ function describeSuccess(report: RolloutReport, { commandWith }: RolloutLayout, 
       text: `After ${writes}, the cluster has the files, and still has what is listed above.`,
     }
   const isOnTrial = report.bridge.created > 0 || report.trials.some(({ kind }) => kind === 'own')
+  const isPending = report.changes.some(({ deployer }) => deployer !== undefined)
+  if (isPending && report.trial.kind === 'end')
+    return { status: 'differs', text: `After ${writes}, the trial has ended. The cluster differs from the files.` }
   if (report.trial.kind !== 'start' || !isOnTrial)
     return { status: 'ok', text: `After ${writes}, the cluster has the policies of the files.` }
-  const isPending = report.changes.some(({ deployer }) => deployer !== undefined)
   const intro = `${isPending ? 'Merge the files, or upgrade the release. ' : ''}The trial does not end by itself. To enforce the policies:`
   return {
     status: 'ok',

@@ -25,6 +25,7 @@ import { storeOf } from '#policies/store/workspace'
 import type { LinesLayout } from '#policies/words/lay-out-lines'
 import { layOutLines } from '#policies/words/lay-out-lines'
 import { writeTerminal } from '#policies/words/write-terminal'
+import { planEdits } from '#sources/apply/plan-edits'
 import { isFile } from '#sources/optional-files'
 import { listChangedFiles } from '#sources/policies/changed-files'
 import { guardsOnlyDecisions } from '#sources/policies/code-owners'
@@ -91,7 +92,7 @@ export async function runLines(
     paths,
     commandOf,
     compileCommand: `portolan policy compile${place}`,
-    printCommand: `portolan policy print${place}`,
+    deployment: isCheck || isDataFormat(flags.output) ? undefined : planEdits(edited, store, flags),
     lacksCodeOwner: warnings.some(({ kind }) => kind === 'converted') && guardsOnlyDecisions(store.repository.root),
   }
   io.out(

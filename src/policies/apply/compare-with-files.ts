@@ -12,7 +12,9 @@ import {
   withLastApplied,
   withMarks,
   withOwner,
+  withoutServerFields,
 } from './ownership'
+import { effectOf } from './policy-effect'
 import { hasRulesOf, type PolicyObject } from './policy-object'
 
 /** `policy print` splits a policy that is too large for kubectl. Each further part has the name of the whole in this annotation. */
@@ -28,6 +30,8 @@ export type DirectoryPolicies = {
   readonly namespaces: readonly string[]
   /** Set if `-n` limits the apply to `namespaces`. */
   readonly isLimited: boolean
+  /** Set if it is limited to the deny policies of the guarantees. */
+  readonly hasOnlyDenyPolicies?: true
   /** Takes over the policies of another owner, and deletes those that Portolan wrote for none. */
   readonly adopts: boolean
 }
@@ -54,6 +58,10 @@ export type Differences = {
   readonly strays: readonly PolicyObject[]
   /** The files lack them, and their deployer also deploys some of the files. */
   readonly prunable: readonly PolicyObject[]
+}
+
+export function onlyDenyPolicies(directory: DirectoryPolicies): DirectoryPolicies {
+  return { ...directory, files: directory.files.filter(enforcedPatternOf), hasOnlyDenyPolicies: true }
 }
 
 export function compareWithFiles(applied: readonly PolicyObject[], directory: DirectoryPolicies): Differences {
@@ -126,7 +134,7 @@ function changeOf(
   return {
     key,
     before,
-    after: withMarks(file, withLastApplied(withOwner(marks, owner), file), before),
+    after: withMarks(file, withLastApplied(withOwner(marks, owner), file), before ?? withoutServerFields(file)),
     differs: isSame ? 'owner' : hasRules ? 'marks' : 'rules',
     ...(isForeign && { otherOwner: before?.annotations[ownerMark] ?? ownerId }),
   }
@@ -145,6 +153,8 @@ function fateOf(policy: PolicyObject, scope: ApplyScope): AppliedFate {
   const isInDirectory = scope.namespaces.includes(namespace)
   const ownerId = labels[ownerMark]
   const isOwn = ownerId === scope.owner.id
+  const isOwnDenial = enforcedPatternOf(policy) !== undefined || (isOfBridge(policy) && effectOf(policy) === 'denies')
+  if (scope.hasOnlyDenyPolicies && !isOwnDenial) return 'stays'
   const deployer = deployerOf(policy)
   if (deployer !== undefined) return isInDirectory && scope.activeDeployers.has(deployer) ? 'prunable' : 'stays'
   if (isOfBridge(policy) || rolloutLabel in labels) {
@@ -159,6 +169,6 @@ function fateOf(policy: PolicyObject, scope: ApplyScope): AppliedFate {
   if (!isOfPortolan(policy) || trialLabel in labels || isolationMark in labels) return 'stays'
   const guaranteed = enforcedPatternOf(policy)?.split(' ') ?? []
   const isConcerned = isInDirectory || guaranteed.some((end) => scope.namespaces.includes(end.split('/')[0] ?? ''))
-  if (!isConcerned) return 'stays'
+  if (!isConcerned && !scope.hasOnlyDenyPolicies) return 'stays'
   return scope.adopts ? 'deleted' : 'stray'
 }

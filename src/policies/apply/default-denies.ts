@@ -42,7 +42,7 @@ function deniesByDefault({ isolates, tier, rules }: CompiledPolicy): boolean {
 }
 
 /** Kustomize can add its labels to the selector of Portolan's default deny. */
-export function hasDefaultDenyLabel({ value }: RawObject): boolean {
+function hasDefaultDenyLabel({ value }: RawObject): boolean {
   return defaultDenyLabel in recordOf(recordOf(value.metadata).labels)
 }
 

@@ -83,3 +83,10 @@ export function withMarks(policy: PolicyObject, marks: PolicyMarks, replaced: Po
   const metadata = { ...others, ...(policy.namespace !== '' && { namespace: policy.namespace }), ...marks }
   return { ...policy, ...marks, manifest: { ...policy.manifest, value: { apiVersion, kind, ...content, metadata } } }
 }
+
+/** A file that was saved from a cluster has the identity of an earlier object, with which no new one can be created. */
+export function withoutServerFields(policy: PolicyObject): PolicyObject {
+  const { value } = policy.manifest
+  const { uid: _uid, resourceVersion: _resourceVersion, ...metadata } = recordOf(value.metadata)
+  return { ...policy, manifest: { ...policy.manifest, value: { ...value, metadata } } }
+}

@@ -8,7 +8,7 @@ import type { NetworkPolicy } from '#objects/model/network-policy'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import type { TierPolicy } from '#objects/model/tier-policy'
 import { directions, namespaceNameLabel, namespaceOfEnd, podsIn, type SelectedPods } from '#policies/access/access'
-import { endOfCiliumSelector } from '#policies/access/access-of'
+import { type EditablePolicy, endOfCiliumSelector } from '#policies/access/access-of'
 import type { PolicyObject } from './policy-object'
 
 /**
@@ -22,8 +22,8 @@ export type RuleEffect = 'allows' | 'denies' | 'depends'
 export type IsolatedPods = { readonly direction: Direction; readonly pods: SelectedPods }
 
 export function effectOf(object: PolicyObject): RuleEffect {
-  if (standardPolicyOf(object) !== undefined) return 'allows'
   const { parsed } = object
+  if (parsed?.map === 'networkPolicies' || parsed?.map === 'namePolicies') return 'allows'
   if (parsed?.map === 'tierPolicies') {
     const { tier, ingress, egress } = parsed.policy as TierPolicy
     return tier === 'admin' && [...ingress, ...egress].every(({ action }) => action === 'deny') ? 'denies' : 'depends'
@@ -37,15 +37,18 @@ export function effectOf(object: PolicyObject): RuleEffect {
 }
 
 /** It leaves out what no selector of a NetworkPolicy can express. The evaluation of the bridge finds those pods. */
-export const isolationsOf = memoize((object: PolicyObject): readonly IsolatedPods[] => {
-  const standard = standardPolicyOf(object)
-  if (standard !== undefined)
-    return directionsOf(standard).map((direction) => ({
-      direction,
-      pods: podsIn(object.namespace, standard.podSelector),
-    }))
-  return ciliumSpecsOf(object).flatMap(({ endpointSelector, sections, enableDefaultDeny }) => {
-    const pods = endpointSelector && endOfCiliumSelector(endpointSelector.selector, object.namespace || '*')
+export const isolationsOf = memoize(({ parsed }: PolicyObject): readonly IsolatedPods[] =>
+  parsed?.map === 'networkPolicies' || parsed?.map === 'namePolicies' || parsed?.map === 'ciliumPolicies'
+    ? isolationsOfPolicy(parsed.policy as EditablePolicy)
+    : [],
+)
+
+export function isolationsOfPolicy(policy: EditablePolicy): readonly IsolatedPods[] {
+  const { namespace } = policy.meta
+  if (!('specs' in policy))
+    return directionsOf(policy).map((direction) => ({ direction, pods: podsIn(namespace, policy.podSelector) }))
+  return policy.specs.flatMap(({ endpointSelector, sections, enableDefaultDeny }) => {
+    const pods = endpointSelector && endOfCiliumSelector(endpointSelector.selector, namespace || '*')
     if (pods?.kind !== 'pods') return []
     const hasRules = (direction: Direction): boolean =>
       [sections[direction], sections[`${direction}Deny`]].some((rules) => rules?.length)
@@ -53,7 +56,7 @@ export const isolationsOf = memoize((object: PolicyObject): readonly IsolatedPod
       hasRules(direction) && enableDefaultDeny[direction] !== false ? { direction, pods } : [],
     )
   })
-})
+}
 
 /** The selectors of the pods that these policies isolate in one namespace and direction. */
 export function isolatedIn(
@@ -90,15 +93,10 @@ export function networkPolicyOf({ parsed }: PolicyObject): NetworkPolicy | undef
   return parsed?.map === 'networkPolicies' ? (parsed.policy as NetworkPolicy) : undefined
 }
 
-/** A platform's kind for DNS names has the selector and the types of a NetworkPolicy. */
-function standardPolicyOf(object: PolicyObject): NetworkPolicy | undefined {
-  return object.parsed?.map === 'namePolicies' ? (object.parsed.policy as NetworkPolicy) : networkPolicyOf(object)
-}
-
 function ciliumSpecsOf({ parsed }: PolicyObject): readonly CiliumSpec[] {
   return parsed?.map === 'ciliumPolicies' ? (parsed.policy as CiliumPolicy).specs : []
 }
 
-function directionsOf({ policyTypes }: NetworkPolicy): readonly Direction[] {
+function directionsOf({ policyTypes }: Pick<NetworkPolicy, 'policyTypes'>): readonly Direction[] {
   return directions.filter((direction) => policyTypes.includes(direction === 'ingress' ? 'Ingress' : 'Egress'))
 }

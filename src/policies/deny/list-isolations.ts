@@ -45,7 +45,7 @@ export function printEndOfIsolation(id: string, resources: readonly string[]): s
   return shellCommand`kubectl delete ${resources.join()} -l ${`${isolationMark}=${id}`}`
 }
 
-export function resourceOfPolicy({ calicoPolicies }: Cluster, meta: Meta): string {
+function resourceOfPolicy({ calicoPolicies }: Cluster, meta: Meta): string {
   const kind = denyKinds.find(({ name }) => name === meta.kind)
   const group = [...calicoPolicies.values()].find((policy) => policy.meta === meta)?.group
   return kind ? resourceOfKind(kind) : [meta.kind.toLowerCase(), group ?? []].flat().join('.')

@@ -27,11 +27,11 @@ export type Deployment = {
   readonly separate?: string
   /** What to add, so that Argo CD or Flux deploys `separate`. */
   readonly deployer?: DeployerDraft
-  /** Set if the commands can apply the default deny before a policy that allows traffic. */
+  /** Set if Helm can apply the default deny before a policy that allows traffic. */
   readonly closesEarly?: true
-  /** Set if no policy works without the others. `opens` are the workloads that are protected today, and not during the trial. */
+  /** Set if the deployer can cut a call on the way, unless a trial comes first. That trial `opens` no workload. */
   readonly trial?: { readonly namespace: string; readonly opens: readonly string[] }
-  /** Set if the policies for every pod must be applied before the others. */
+  /** Set if deploying the policies for every pod before the others prevents that too. */
   readonly isBaselineFirst?: true
   readonly shiftedRules?: ShiftedRules
 }
@@ -45,7 +45,7 @@ export type DenyApply = {
   /** Each with its API group. */
   readonly kinds: readonly string[]
   readonly deployers: readonly { readonly mark: string; readonly tool: 'Argo CD' | 'Flux' }[]
-  /** The commands for the applied policies that the files no longer have. */
+  /** The command that deletes the applied policies that the files no longer have. */
   readonly deletions: readonly string[]
 }
 
@@ -61,14 +61,18 @@ export type ApplyPlan = {
   readonly waiting: readonly string[]
   /** Those of `waiting` that this review does not judge, so that its status says nothing about their files. */
   readonly unreviewed: readonly string[]
-  /** The namespaces that are ready, and have no commands here because the list would be long. */
+  /** The namespaces that are ready, and have no commands here because those of a repair close no namespace. */
   readonly others: readonly string[]
   /** Applies the files, so that they are enforced at once. */
   readonly enforce: readonly string[]
   /** Applies them under a trial of a week. It is empty if they close no further namespace. */
   readonly watch: readonly string[]
   /** Ends the trial of `watch`. It is set if Argo CD or Flux deploys the files. */
-  readonly endTrial?: string
-  /** The workloads that policies protect today, and that a trial of their namespace opens. */
-  readonly opens: readonly string[]
+  readonly endTrial?: readonly string[]
+  /** Set if a merge or an upgrade can cut a call. The commands start and end a trial that prevents it. */
+  readonly bridge: Readonly<Record<'start' | 'end', readonly string[]>> | undefined
+  /** The applied policies that the files lack, and that `enforce` deletes. */
+  readonly deleted: readonly string[]
+  /** Ends the first trials that the cluster has now. */
+  readonly endRunningTrials: readonly string[]
 }

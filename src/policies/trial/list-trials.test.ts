@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { buildCluster } from '#objects/manifests/build-cluster'
+import { networkPolicy, rawOf } from '../../../test/support/apply-model'
 import { base, ciliumConfig } from '../../../test/support/query-objects'
 import { contextOf, defaultDeny, deployment, duringTrial, trialOf, until } from '../../../test/support/trials'
 import { listTrials, withoutTrials } from './list-trials'
@@ -72,4 +74,18 @@ test('withoutTrials removes only the policies of trials', () => {
     'shop/deny',
   ])
   expect(withoutTrials(cluster)).toBe(cluster)
+})
+
+test('the bridge of a running apply is no forgotten trial, until it is an hour old', () => {
+  const metadata = {
+    name: '00-bridge-open-1',
+    namespace: 'shop',
+    creationTimestamp: '2027-01-01T00:00:00Z',
+    labels: { 'portolan.dev/trial': 'shop', 'portolan.dev/bridge': 'open' },
+    annotations: { 'portolan.dev/trial-subject': 'shop' },
+  }
+  const cluster = buildCluster([rawOf(networkPolicy('', { podSelector: {}, ingress: [{}] }, metadata))]).value
+  const at = (time: string) => listTrials(cluster, Date.parse(`2027-01-01T${time}:00Z`))
+  expect(at('00:59')).toMatchObject([{ subject: { namespace: 'shop' }, isOverdue: false, lacksDate: false, wider: [] }])
+  expect(at('01:01')).toMatchObject([{ isOverdue: true }])
 })

@@ -10,6 +10,7 @@ import { refOf } from '#objects/model/meta'
 import { policyMapsOf } from '#objects/model/policy-kinds'
 import { opensSubject } from './opens-subject'
 import {
+  isOfBridge,
   maxTrialMs,
   parseSubject,
   printEndCommand,
@@ -87,8 +88,16 @@ function lastingPolicies<Policy extends { readonly meta: Meta }>(
   return new Map([...policies].filter(([, { meta }]) => !isOfTrial(meta)))
 }
 
-function untilMsOf({ annotations }: Meta): number | undefined {
-  const text = annotations[untilAnnotation] ?? ''
+/** A running apply needs its bridge for a moment. One that is older than this is left from a failure. */
+const maxApplyMs = 3_600_000
+
+function untilMsOf(meta: Meta): number | undefined {
+  const until = meta.annotations[untilAnnotation]
+  const createdMs = until === undefined && isOfBridge(meta) ? parseTimeMs(meta.creationTimestamp) : undefined
+  return createdMs === undefined ? parseTimeMs(until) : createdMs + maxApplyMs
+}
+
+function parseTimeMs(text = ''): number | undefined {
   const isRfc3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/i.test(text)
   const time = Date.parse(text)
   return isRfc3339 && !Number.isNaN(time) ? time : undefined

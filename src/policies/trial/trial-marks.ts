@@ -11,9 +11,8 @@ export const subjectAnnotation = 'portolan.dev/trial-subject'
 /** The ports that the workload declared when its trial began, such as `80/TCP,53/UDP`, or `any`. */
 export const portsAnnotation = 'portolan.dev/trial-ports'
 
-/** Marks the trials of the namespaces that one directory closes, so that one short command ends them all. */
+/** Marks the first trial of a directory, which `policy apply --end-trial` ends. */
 export const rolloutLabel = 'portolan.dev/rollout'
-export const endRolloutCommand = `kubectl delete networkpolicy -A -l ${rolloutLabel}`
 
 /** Marks a temporary policy of `policy apply`, which keeps today's access. With a date, it is part of a trial. */
 export const bridgeLabel = 'portolan.dev/bridge'

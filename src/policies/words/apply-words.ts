@@ -6,44 +6,62 @@ import type { ApplyPlan, Deployment } from '#policies/review/apply-plan'
 import { layOutDenyApply } from './deny-words'
 import { type Block, field } from './layout'
 
-/** A trial shows nothing unless something records it, so it is not offered `afterRecording`. */
+/** A trial shows nothing unless something records it, so none is offered for watching `afterRecording`. */
 export function layOutApplyPlan(given: ApplyPlan, afterRecording = false): readonly Block[] {
-  const plan = afterRecording ? withoutTrial(given) : given
+  const { endTrial: _endTrial, ...enforcing } = given
+  const plan: ApplyPlan = afterRecording ? { ...enforcing, watch: [] } : given
   const { due, endTrial } = plan
-  const state = field('Cluster', [...wordDifferences(plan), ...wordDeployers(plan)])
-  const drafts = due.flatMap(layOutDeployer)
-  const steps = endTrial === undefined ? layOutCommands(plan) : layOutGitSteps(plan, endTrial)
   return [
-    ...state,
+    ...field('Cluster', [...wordDifferences(plan), ...wordDeployers(plan)]),
     ...layOutDenyApply(plan.denyPolicies),
-    ...drafts,
-    ...steps,
-    ...field('', wordShiftedRules(plan)),
+    ...due.flatMap(layOutDeployer),
+    ...(endTrial === undefined ? [...layOutCommands(plan), ...layOutBridge(plan)] : layOutGitSteps(plan, endTrial)),
     ...field('Delete', wordDeletions(plan)),
   ]
 }
 
-/** A trial stays if the policies cannot be deployed in a safe order without one. */
-function withoutTrial(given: ApplyPlan): ApplyPlan {
-  if (given.due.some(({ apply, trial }) => apply.length === 0 && trial)) return given
-  const { endTrial: _, ...plan } = given
-  const hasShortTrial = plan.enforce.length > 0 && plan.due.some(({ trial }) => trial)
-  return { ...plan, watch: [], opens: hasShortTrial ? plan.opens : [] }
+/** The next step after a command on the lines. */
+export function layOutEditedFiles(plan: Pick<ApplyPlan, 'due' | 'enforce' | 'bridge'>): readonly Block[] {
+  const lines = ['Commit the files.', ...wordDeployers(plan)]
+  const steps: readonly Block[] =
+    plan.enforce.length === 0
+      ? field('Next', lines)
+      : [{ kind: 'commands', label: 'Next', intro: `${lines.join(' ')} To apply them:`, commands: plan.enforce }]
+  return [...steps, ...layOutBridge(plan)]
 }
 
-function wordShiftedRules({ due }: ApplyPlan): readonly string[] {
-  const [first, ...others] = due.flatMap(({ shiftedRules }) => shiftedRules ?? [])
-  if (first === undefined) return []
-  const policies = [first, ...others].flatMap((one) => one.policies)
+/** Without a record, no commands apply the files. A policy that they have lost can still keep access open. */
+export function layOutLeftOut(plan: ApplyPlan | undefined): readonly Block[] {
+  const names = plan?.leftOut.flatMap(({ policy, isDropped }) => (isDropped ? policy : [])) ?? []
+  return field('Cluster', listed('Applied, but no longer in the files:', names))
+}
+
+function layOutBridge({ due, bridge }: Pick<ApplyPlan, 'due' | 'bridge'>): readonly Block[] {
+  if (bridge === undefined) return []
+  const [shifted, ...others] = due.flatMap(({ shiftedRules }) => shiftedRules ?? [])
+  const policies = joinWithLimit(
+    [shifted ?? [], others].flat().flatMap((one) => one.policies),
+    3,
+  )
+  const cause =
+    shifted === undefined
+      ? 'The deployment applies one policy at a time, so it can cut an allowed call for a moment.'
+      : `${shifted.isAssumed ? 'If the earlier files are applied, this' : 'This'} moves rules within ${policies}, so ${shifted.plugin} can refuse their allowed calls for a moment.`
+  const isBaselineEnough = due.every(({ trial, isBaselineFirst }) => trial === undefined || isBaselineFirst) && !shifted
+  const ways = isBaselineEnough
+    ? 'deploy the baseline in a commit of its own, or start a trial first'
+    : 'start a trial first'
   return [
-    `${first.isAssumed ? 'If the earlier files are applied, this' : 'This'} moves rules within ${joinWithLimit(policies, 3)}, so ${first.plugin} can refuse their allowed calls for a moment.`,
-    'Apply it at a quiet time, unless the clients retry. Open connections are not affected.',
+    { kind: 'commands', label: 'Order', intro: `${cause} To prevent that, ${ways}:`, commands: bridge.start },
+    { kind: 'commands', label: '', intro: 'End the trial once the cluster has the files:', commands: bridge.end },
   ]
 }
 
 /** This comes last, because a connection can need such a policy until the cluster has the files. */
-function wordDeletions({ due, leftOut, waiting, others }: ApplyPlan): readonly string[] {
-  const names = leftOut.flatMap(({ policy, isDropped, isPruned }) => (isDropped && !isPruned ? policy : []))
+function wordDeletions({ due, leftOut, waiting, others, deleted }: ApplyPlan): readonly string[] {
+  const names = leftOut.flatMap(({ policy, isDropped, isPruned }) =>
+    isDropped && !isPruned && !deleted.includes(policy) ? policy : [],
+  )
   if (names.length === 0) return []
   const isPending = due.length + waiting.length + others.length > 0
   return [
@@ -68,7 +86,7 @@ function layOutDeployer({ deployer, separate }: Deployment): readonly Block[] {
   return [{ kind: 'field', label: 'Add', lines, code: text.trimEnd().split('\n') }]
 }
 
-function layOutGitSteps(plan: ApplyPlan, endTrial: string): readonly Block[] {
+function layOutGitSteps(plan: ApplyPlan, endTrial: readonly string[]): readonly Block[] {
   const { due, watch, enforce } = plan
   const added = due.flatMap(({ deployer }) => (deployer ? `the new ${deployer.kind}` : []))
   const owners = [...new Set([...due.flatMap(({ by }) => by), ...added])]
@@ -83,9 +101,9 @@ function layOutGitSteps(plan: ApplyPlan, endTrial: string): readonly Block[] {
       kind: 'commands',
       label: '',
       intro: '4. When it is READY and the cluster has the policies, end the trial to enforce them:',
-      commands: [endTrial],
+      commands: endTrial,
     },
-    ...field('', [...wordOpened(plan), ...wordOthers(plan)]),
+    ...field('', wordOthers(plan)),
   ]
 }
 
@@ -93,7 +111,7 @@ function listed(start: string, names: readonly string[], limit = 3): readonly st
   return names.length === 0 ? [] : [`${start} ${joinWithLimit([...new Set(names)], limit)}.`]
 }
 
-function wordDifferences({ due, leftOut, isApplied, waiting, unreviewed }: ApplyPlan): readonly string[] {
+function wordDifferences({ due, leftOut, isApplied, waiting, unreviewed, deleted }: ApplyPlan): readonly string[] {
   const notReady = waiting.filter((namespace) => !unreviewed.includes(namespace))
   const namesOf = (isWanted: (policy: LeftOutPolicy) => boolean): readonly string[] =>
     leftOut.filter(isWanted).map(({ policy }) => policy)
@@ -105,7 +123,7 @@ function wordDifferences({ due, leftOut, isApplied, waiting, unreviewed }: Apply
     ),
     ...listed(
       'Applied, but no longer in the files:',
-      namesOf(({ isPruned }) => isPruned),
+      namesOf(({ policy, isPruned }) => isPruned || deleted.includes(policy)),
     ),
     ...listed(
       'Applied by an unknown owner, so each connection must work with and without it:',
@@ -122,7 +140,7 @@ function wordDifferences({ due, leftOut, isApplied, waiting, unreviewed }: Apply
   return isApplied && leftOut.length + differences.length === 0 ? ['It has the policies of the files.'] : differences
 }
 
-function wordDeployers({ due, endTrial }: ApplyPlan): readonly string[] {
+function wordDeployers({ due, endTrial }: Pick<ApplyPlan, 'due' | 'endTrial'>): readonly string[] {
   const all = <Value>(pick: (deployment: Deployment) => Value | readonly Value[]): readonly Value[] => [
     ...new Set(due.flatMap(pick)),
   ]
@@ -130,7 +148,6 @@ function wordDeployers({ due, endTrial }: ApplyPlan): readonly string[] {
   const withoutDraft = all(({ separate: directory, deployer }) => (deployer ? [] : (directory ?? [])))
   // The steps for Git name the owners.
   const owners = endTrial === undefined ? all(({ by }) => by) : []
-  const withoutCommands = due.filter(({ apply }) => apply.length === 0)
   const merged = separate.length === 0 ? 'the files' : `any change outside ${joinWithLimit(separate, 3)}`
   const pipelines = all(({ pipeline }) => pipeline?.join(', then ') ?? [])
   const sentences = [
@@ -139,9 +156,6 @@ function wordDeployers({ due, endTrial }: ApplyPlan): readonly string[] {
     pipelines.length > 0 && `Deploy ${joinWithLimit(pipelines, 3)} with your pipeline, which has all the values.`,
     due.some(({ isRender }) => isRender) &&
       'Helm has applied these policies, so copy the changes into its chart or its values.',
-    withoutCommands.some(({ trial }) => trial) && 'The policies work only together, so start the trial below first.',
-    withoutCommands.some(({ isBaselineFirst }) => isBaselineFirst) &&
-      'Deploy the baseline in a commit of its own, before the other changes.',
     withoutDraft.length > 0 &&
       `Nothing deploys ${joinWithLimit(withoutDraft, 3)} yet: apply it last, or add it to the deployment of this cluster.`,
     due.some(({ closesEarly }) => closesEarly) &&
@@ -157,28 +171,21 @@ function wordOthers({ others }: ApplyPlan): readonly string[] {
   ]
 }
 
-function wordOpened({ opens }: ApplyPlan): readonly string[] {
-  if (opens.length === 0) return []
-  return [`While a trial lasts, it opens ${joinWithLimit(opens, 5)}, which policies protect today.`]
-}
-
 function layOutCommands(plan: ApplyPlan): readonly Block[] {
   const { watch, enforce } = plan
   const more = wordOthers(plan)
-  const opened = wordOpened(plan)
   if (watch.length === 0 && enforce.length === 0) return field('Cluster', more)
-  if (watch.length === 0)
-    return [{ kind: 'commands', label: 'Apply', commands: enforce }, ...field('', [...opened, ...more])]
+  if (watch.length === 0) return [{ kind: 'commands', label: 'Apply', commands: enforce }, ...field('', more)]
   const watching: Block = {
     kind: 'commands',
     label: 'Apply',
     intro:
       enforce.length === 0
         ? 'To watch for a week before anything is dropped, start this trial before you deploy:'
-        : 'Watch for a week while you record. Nothing is dropped, and a review lists what would be:',
+        : 'Watch for a week while you record. Nothing that works today is dropped, and a review lists what would be:',
     commands: watch,
   }
   const enforcing: readonly Block[] =
     enforce.length === 0 ? [] : [{ kind: 'commands', label: '', intro: 'Or enforce now:', commands: enforce }]
-  return [watching, ...enforcing, ...field('', [...opened, ...more])]
+  return [watching, ...enforcing, ...field('', more)]
 }

@@ -95,7 +95,8 @@ export function layOutDenyApply(apply: DenyApply | undefined): readonly Block[] 
     blocks.push({
       kind: 'commands',
       label: isDue ? '' : 'Enforce',
-      intro: 'The files no longer have these deny policies. Unless another directory has them, delete them:',
+      intro:
+        'The cluster has deny policies that the files no longer have. Unless another directory has them, delete them:',
       commands: deletions,
     })
   return blocks

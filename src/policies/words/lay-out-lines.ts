@@ -6,6 +6,7 @@ import type { LineConflict, LineLeftOpen, TypedConnection } from '#policies/chec
 import type { LinesReport, LineWarning } from '#policies/source/lines-report'
 import type { LinesSetting } from '#policies/source/lines-setting'
 import { decisionsFile } from '#policies/store/decisions'
+import { layOutEditedFiles } from './apply-words'
 import { wordConflict, wordDoubt, wordLabels } from './conflict-words'
 import type { Block } from './layout'
 import { field } from './layout'
@@ -18,7 +19,8 @@ export type LinesLayout = Pick<LinesSetting, 'commandOf'> & {
   /** The files that were written, or that `--check` would write. */
   readonly paths: readonly string[]
   readonly compileCommand: string
-  readonly printCommand: string
+  /** How the changed policies are deployed. */
+  readonly deployment: Parameters<typeof layOutEditedFiles>[0] | undefined
   /** Set if CODEOWNERS names the decisions file, and not the access file. */
   readonly lacksCodeOwner?: boolean | undefined
 }
@@ -141,7 +143,7 @@ export function wordConversion(paths: readonly string[], lacksCodeOwner: boolean
 
 function layOutNextStep(
   { status, conflicts, defaultDenies }: LinesReport,
-  { action, paths, compileCommand, printCommand }: LinesLayout,
+  { action, paths, compileCommand, deployment }: LinesLayout,
 ): readonly Block[] {
   if (action.kind === 'check')
     return status === 'ready' || paths.length === 0
@@ -152,14 +154,7 @@ function layOutNextStep(
     return field('Next', [
       'Commit the files. A new default deny blocks every connection without a line, so check recorded traffic with portolan policy review first.',
     ])
-  return [
-    {
-      kind: 'commands',
-      label: 'Next',
-      intro: 'Commit the files. To apply them by hand:',
-      commands: [`${printCommand} | kubectl apply -f -`],
-    },
-  ]
+  return deployment === undefined ? [] : layOutEditedFiles(deployment)
 }
 
 export function wordSpared({ denial, allowed, place }: LineLeftOpen): string {

@@ -95,7 +95,7 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
     ...layOutSecondRecord(review, layout),
     ...(layout.report === undefined ? layOutVerification(review) : []),
     ...layOutTrialWarning(review.summary, review.isSavedRecord ? [] : (layout.apply?.watch ?? [])),
-    ...layOutTrials([...trials.values()], review.clusterFlags),
+    ...layOutTrials([...trials.values()], review.clusterFlags, layout.apply?.endRunningTrials),
   ]
 }
 

@@ -5,6 +5,7 @@ import { joinWithLimit } from '#base/text'
 import type { NamespaceReport } from '#policies/review/report-namespace'
 import type { Review } from '#policies/review/summarize-review'
 import { isUnmatchedNote } from '#policies/review/unmatched-notes'
+import { layOutLeftOut } from './apply-words'
 import { layOutDenials } from './denial-words'
 import { layOutDenyApply, layOutDenyPolicies, layOutIsolations } from './deny-words'
 import { layOutDownload } from './download-words'
@@ -66,8 +67,9 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
     gap,
     ...layOutDownload(layout.command, layout.unreadHosts ?? []),
     ...field('Next', layout.recordingAdvice ? [layout.recordingAdvice] : []),
+    ...layOutLeftOut(layout.apply),
     ...layOutDenyApply(layout.apply?.denyPolicies),
-    ...layOutTrials([...trials.values()], review.clusterFlags),
+    ...layOutTrials([...trials.values()], review.clusterFlags, layout.apply?.endRunningTrials),
   ]
 }
 

@@ -124,8 +124,11 @@ function layOutStrays({ strays }: RolloutReport, layout: RolloutLayout): readonl
 
 /** The refusal of files that something else must deploy. */
 export function layOutDeployedFiles({ trial }: RolloutReport, { commandWith }: RolloutLayout): readonly Block[] {
-  if (trial.kind === 'end')
-    return field('Cause', ['The trial must stay until the cluster has the files. Merge or upgrade first.'])
+  if (trial.kind === 'end') {
+    const intro =
+      'The trial stays until the cluster has the files, so merge or upgrade first. If your deployment is complete, and only differs from what Portolan renders:'
+    return [{ kind: 'commands', label: 'Cause', intro, commands: [commandWith('--no-bridge')] }]
+  }
   const intro =
     "Something else deploys these files, so merge them or upgrade the release. To keep today's access meanwhile, first run:"
   return [{ kind: 'commands', label: 'Cause', intro, commands: [commandWith('--trial 1d')] }]

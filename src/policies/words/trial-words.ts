@@ -1,21 +1,29 @@
 /** The state of the running trials. The command that ends one is given only once that cuts nothing off. */
 
 import { groupBy } from '#base/group-by'
+import { chainCommands, shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { newClientRemedy } from '#diagnosis/context/platform/new-pods'
 import type { TrialReport } from '#policies/review/describe-trial'
-import { endRolloutCommand } from '#policies/trial/trial-marks'
+import { rolloutLabel, trialLabel } from '#policies/trial/trial-marks'
 import type { Block } from './layout'
 import { counted, dayOf } from './phrases'
 
-/** The trials of a rollout began together, so they are one entry. */
-export function layOutTrials(trials: readonly TrialReport[], clusterFlags: string): readonly Block[] {
-  return [...groupBy(trials, (trial) => trial.isOfRollout || trial).values()].map((same) =>
-    layOutTrial(same.length === 1 ? same[0] : joinTrials(same, clusterFlags)),
-  )
+/** The trials of a rollout began together, so they are one entry. `endRollout` ends them if the review has their files. */
+export function layOutTrials(
+  trials: readonly TrialReport[],
+  clusterFlags: string,
+  endRollout: readonly string[] = [],
+): readonly Block[] {
+  return [...groupBy(trials, (trial) => trial.isOfRollout || trial).values()].map((same) => {
+    const trial = same.length === 1 ? same[0] : joinTrials(same, clusterFlags)
+    const isOfFiles = trial.isOfRollout && trial.files.length === 0 && endRollout.length > 0
+    return layOutTrial(isOfFiles ? { ...trial, endCommand: chainCommands(endRollout) } : trial)
+  })
 }
 
 function joinTrials(same: readonly [TrialReport, ...TrialReport[]], clusterFlags: string): TrialReport {
+  const selector = `${rolloutLabel},${trialLabel} in (${same.map(({ id }) => id)})`
   return {
     ...same[0],
     subject: counted(same.length, 'namespace'),
@@ -26,7 +34,7 @@ function joinTrials(same: readonly [TrialReport, ...TrialReport[]], clusterFlags
     isRecorded: same.every(({ isRecorded }) => isRecorded),
     hasRunLongEnough: same.every(({ hasRunLongEnough }) => hasRunLongEnough),
     files: [...new Set(same.flatMap(({ files }) => files))],
-    endCommand: endRolloutCommand + clusterFlags,
+    endCommand: shellCommand`kubectl delete networkpolicy -A -l ${selector}` + clusterFlags,
   }
 }
 

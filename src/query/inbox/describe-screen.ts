@@ -106,7 +106,7 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
     apply: [
       ...(plan === undefined ? [] : layOutApplyPlan(plan, review.isSavedRecord)),
       ...layOutTrialWarning(summary, review.isSavedRecord ? [] : (plan?.watch ?? [])),
-      ...layOutTrials([...trials.values()], review.clusterFlags),
+      ...layOutTrials([...trials.values()], review.clusterFlags, plan?.endRunningTrials),
     ],
     isolations: layOutIsolations(summary.isolations),
     guarantees: wordGuarantees(review).map(

@@ -6,7 +6,9 @@ import type { ChangeResult, ClusterResult, ReviewResult } from './review-result'
 
 type ApplyField = {
   /** Absent if the review judges the applied policies. */
-  readonly apply?: Pick<ApplyPlan, 'watch' | 'enforce' | 'endTrial' | 'denyPolicies'> & {
+  readonly apply?: Pick<ApplyPlan, 'watch' | 'enforce' | 'denyPolicies'> & {
+    /** Ends the trial of `watch`. It is set if Argo CD or Flux deploys the files. */
+    readonly endTrial?: string
     readonly omittedNamespaces?: ApplyPlan['others']
   }
 }

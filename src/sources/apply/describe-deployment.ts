@@ -1,11 +1,13 @@
-/** Says what deploys the reviewed files of a namespace, and with which commands. */
+/** Says how the files of a namespace are deployed: by `policy apply`, by Helm, by a merge or by a pipeline. */
 
 import { shellCommand } from '#base/shell-command'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
-import { defaultDeniesAmong, hasDefaultDenyLabel } from '#policies/apply/default-denies'
+import { editablePoliciesIn } from '#policies/access/access-of'
+import { defaultDeniesAmong } from '#policies/apply/default-denies'
 import { findShiftedRules } from '#policies/apply/shifted-rules'
-import { policiesByName } from '#policies/files/deployed-state'
+import { type SyncOrder, safeSyncOrder } from '#policies/apply/sync-order'
+import { nameOfPolicy, policiesByName } from '#policies/files/deployed-state'
 import { ownerMarkOf } from '#policies/files/policy-fate'
 import { enforcesGuarantee, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import type { Deployment } from '#policies/review/apply-plan'
@@ -17,41 +19,35 @@ import type { OpenedNamespace } from '../policies/open-policies'
 import type { Piece } from '../policies/trace-policies'
 import { isWithin } from '../repository/boundary'
 import { gitOpsTargetsOf } from '../repository/targets'
-import { applyCommands, type CommandSetting, type ManualApply } from './apply-commands'
-import { printSourcesOf } from './print-sources'
-import { type ApplyFlags, clusterOptions } from './trial-commands'
+import { type ApplyFlags, clusterOptions, withoutQuestion } from './apply-command'
+import { directoriesOfPieces, namespacesOfDirectory } from './apply-directories'
+import { type DeploymentRoute, nextCommands } from './next-commands'
 
 type Reviewed = Pick<NamespaceReport, 'namespace' | 'unapplied' | 'leftOut' | 'rollout'>
-
-/** The policies of a namespace. Those in `closing` select every pod. */
-type OwnPolicies = Readonly<Record<'own' | 'closing', readonly RawObject[]>>
 
 /** A directory of a repository that is deployed by itself. */
 type Top = Piece['slots'][number] & { readonly piece: Piece }
 
-export type DescribedDeployment = {
-  readonly deployment: Deployment
-  /** It has no source and no upgrade if Git or a pipeline deploys everything. */
-  readonly manual: ManualApply
-}
+export type DescribedDeployment = { readonly deployment: Deployment; readonly route: DeploymentRoute }
 
-export type DeploymentSetting = CommandSetting & {
+export type DeploymentSetting = {
   readonly cluster: Cluster
-  /** The files before the review's edits. */
+  /** The files before the edits. */
   readonly filesOf: (namespace: string) => OpenedNamespace
   /** Undefined for files that were uploaded to a broker. */
   readonly repository: GroupedRepository | undefined
+  readonly flags: ApplyFlags
 }
 
+/** `view` has the files after the edits. */
 export function describeDeployment(
   setting: DeploymentSetting,
   { namespace, unapplied, leftOut, rollout }: Reviewed,
   view: OpenedNamespace,
 ): DescribedDeployment {
   const { cluster, repository, flags } = setting
-  const policies = policiesOf(namespace, view)
-  const { own, closing } = policies
-  const tops = topsOf(view, closing)
+  const own = policiesOf(namespace, view)
+  const tops = topsOf(view, own)
   const { by, isRender } = ownersOf(cluster, view, tops, own)
   // Only the pipeline knows all value files and flags, so no command changes the values of a release.
   const needsPipeline = view.pieces.some((piece) => piece.values?.given && piece.policies.length > 0)
@@ -63,34 +59,47 @@ export function describeDeployment(
   const separate = undeployed.at(-1)?.entry
   const isHomeSeparate = separate === view.pieces.findLast(({ isOwn }) => isOwn)?.entry
   const deployer = isHomeSeparate ? view.deployer : undefined
-  const isLacked = (policy: RawObject): boolean => unapplied?.includes(keyOfObject(policy)) ?? true
-  // kubectl can select only the baseline that has Portolan's label, so a trial must cover a handwritten one.
-  const hasUnlabeledBaseline = closing.some((policy) => isLacked(policy) && !hasDefaultDenyLabel(policy))
-  const isByHand = by.length === 0 && !needsPipeline && !isRender && own.length > 0
-  const needsTrial = rollout?.everyPod === 'first' && hasUnlabeledBaseline && isByHand
-  const everyPod = needsTrial ? 'on-trial' : (rollout?.everyPod ?? 'last')
-  const byHand = isByHand ? tops : []
-  const pieces = [...byHand.flatMap(({ kind, piece }) => (kind === 'chart' ? [] : piece)), ...undeployed]
-  const manual: ManualApply = {
-    namespace,
-    everyPod,
-    isClosing: rollout?.isClosing === true,
-    sources:
-      view.directory !== undefined && !isByHand
-        ? []
-        : printSourcesOf(view, repository, pieces, { ...policies, isLacked }),
-    upgrades: byHand.flatMap((top) => (top.kind === 'chart' ? upgradeCommand(top, namespace, flags) : [])),
-  }
-  const [before, after] = [parseInput(namespace, setting.filesOf(namespace)), parseInput(namespace, view)]
-  const shiftedRules = findShiftedRules(cluster, { before: before.cluster, after: after.cluster }, namespace)
-  const closesEarly = by.length === 0 && tops.some(({ kind }) => kind === 'chart') && helmClosesEarly(policies)
+  const isByHand = by.length === 0 && !needsPipeline && !isRender
+  const isClosing = rollout?.isClosing === true
   // A repair keeps its commands, because it cannot wait for a new deployer.
-  const isLeftToGit =
-    deployer !== undefined && undeployed.length === 1 && (!isByHand || tops.length === 0) && rollout?.isClosing === true
+  const isLeftToGit = deployer !== undefined && undeployed.length === 1 && (!isByHand || tops.length === 0) && isClosing
+  const byHand = isByHand ? tops : []
+  const charts = by.length === 0 ? tops.filter((top) => top.kind === 'chart' && mayHavePolicies(top, own)) : []
+  const directoriesOf = (pieces: readonly Piece[]): readonly string[] =>
+    repository === undefined ? [] : directoriesOfPieces(repository, view, pieces)
+  const written = [
+    ...byHand.flatMap((top) => (top.kind !== 'chart' && mayHavePolicies(top, own) ? top.piece : [])),
+    ...undeployed,
+  ]
+  const applied = view.directory === undefined ? directoriesOf(written) : isByHand ? [view.directory] : []
+  const whole = view.directory ?? repository?.directory
+  const deployed = [
+    ...(whole !== undefined && (by.length > 0 || isRender) ? [whole] : []),
+    ...charts.map(({ directory }) => directory),
+    ...(isLeftToGit && by.length === 0 ? applied : []),
+  ]
+
+  const [before, after] = [
+    parseInput(namespace, setting.filesOf(namespace)).cluster,
+    parseInput(namespace, view).cluster,
+  ]
+  const shiftedRules = deployed.length === 0 ? undefined : findShiftedRules(cluster, { before, after }, namespace)
+  const order = deployed.length === 0 ? 'any' : syncOrderOf(cluster, { before, after }, { namespace, leftOut })
+  const route: DeploymentRoute = {
+    namespace,
+    applied: isLeftToGit ? [] : applied,
+    upgrades: isLeftToGit
+      ? []
+      : byHand.flatMap((top) => (top.kind === 'chart' ? upgradeCommand(top, namespace, flags) : [])),
+    deployed,
+    isClosing,
+    canCut: order !== 'any' || shiftedRules !== undefined,
+    needsOwnCommand: view.scope.isOnly && namespacesOfDirectory(view, repository).includes(undefined),
+  }
   return {
-    manual: isLeftToGit ? { ...manual, sources: [], upgrades: [] } : manual,
+    route,
     deployment: {
-      ...(closesEarly && { closesEarly }),
+      ...(charts.length > 0 && helmClosesEarly(own) && { closesEarly: true }),
       ...(shiftedRules && { shiftedRules }),
       unapplied,
       leftOut,
@@ -99,19 +108,43 @@ export function describeDeployment(
       ...(isRender && { isRender }),
       ...(separate !== undefined && { separate }),
       ...(deployer && { deployer }),
-      apply: applyCommands([manual], manual.isClosing ? [namespace] : [], setting).enforce,
-      ...(everyPod === 'on-trial' && { trial: { namespace, opens: rollout?.protectedWorkloads ?? [] } }),
-      ...(everyPod === 'first' && { isBaselineFirst: true }),
+      apply: nextCommands([route], { flags }).enforce.map(withoutQuestion),
+      ...(route.canCut && { trial: { namespace, opens: [] } }),
+      ...(order === 'baseline-first' && { isBaselineFirst: true }),
     },
   }
 }
 
-function policiesOf(namespace: string, view: OpenedNamespace): OwnPolicies {
+function policiesOf(namespace: string, view: OpenedNamespace): readonly RawObject[] {
   const { manifests } = parseInput(namespace, view)
-  const own = [...manifests.values()].filter(
+  return [...manifests.values()].filter(
     (one) => (namespaceOf(one) ?? namespace) === namespace && !enforcesGuarantee(one),
   )
-  return { own, closing: defaultDeniesAmong(own) }
+}
+
+/** A file that has just been added is in no piece yet. */
+function mayHavePolicies({ piece }: Top, own: readonly RawObject[]): boolean {
+  return (
+    piece.policies.length > 0 ||
+    own.some(({ origin }) => piece.slots.some(({ directory }) => isWithin(directory, origin.file)))
+  )
+}
+
+/** If the input has no applied policy of the namespace, the earlier files stand for them. */
+function syncOrderOf(
+  cluster: Cluster,
+  files: Readonly<Record<'before' | 'after', Cluster>>,
+  { namespace, leftOut }: Pick<Reviewed, 'namespace' | 'leftOut'>,
+): SyncOrder {
+  const [applied = [], earlier = [], written = []] = [cluster, files.before, files.after].map((one) =>
+    editablePoliciesIn(one, namespace),
+  )
+  const before = applied.length > 0 || cluster.networkPolicies.size > 0 ? applied : earlier
+  const replaced = new Set([
+    ...[...earlier, ...written].map(nameOfPolicy),
+    ...leftOut.flatMap(({ policy, isPruned }) => (isPruned ? policy : [])),
+  ])
+  return safeSyncOrder(before, [...before.filter((policy) => !replaced.has(nameOfPolicy(policy))), ...written])
 }
 
 function upgradeCommand({ piece, directory }: Top, namespace: string, flags: ApplyFlags): readonly string[] {
@@ -122,7 +155,8 @@ function upgradeCommand({ piece, directory }: Top, namespace: string, flags: App
 }
 
 /** The directories that are deployed, that of the default deny last. */
-function topsOf({ pieces }: OpenedNamespace, closing: readonly RawObject[]): readonly Top[] {
+function topsOf({ pieces }: OpenedNamespace, own: readonly RawObject[]): readonly Top[] {
+  const closing = pieces.length > 1 ? defaultDeniesAmong(own) : []
   const closes = ({ policies }: Piece): number =>
     Number(policies.some(({ object }) => closing.some(({ origin }) => origin.file === object.origin.file)))
   return pieces
@@ -165,7 +199,8 @@ function isHelmMark(mark: string): boolean {
  * True if Helm can apply a default deny before an allow policy.
  * Helm upgrades by kind, and then by the path of the template (releaseutil.SortManifests).
  */
-function helmClosesEarly({ own, closing }: OwnPolicies): boolean {
+function helmClosesEarly(own: readonly RawObject[]): boolean {
+  const closing = defaultDeniesAmong(own)
   const orderOf = ({ kind, origin }: RawObject): string => `${kind === 'NetworkPolicy' ? '' : kind} ${origin.file}`
   return closing.some((deny) => own.some((one) => !closing.includes(one) && orderOf(one) >= orderOf(deny)))
 }

@@ -20,20 +20,24 @@ export type OpenedDirectory = {
 }
 
 export async function readDirectoryPolicies(opened: OpenedDirectory, adopts = false): Promise<DirectoryPolicies> {
-  const { directory, entry, wanted, policies } = opened
+  const { directory, wanted, policies } = opened
   const cluster = buildCluster(policies).value
   const { others, denies } = orderForApply(policies, cluster)
-  const namespaces =
-    wanted.length > 0 ? wanted : [...entry.namespaces, ...policies.flatMap((one) => namespaceOf(one) ?? [])]
   return {
     owner: await readOwner(directory),
     files: policyObjectsOf([...others, ...denies], cluster),
     // The marks in the cluster still count, so `--adopt` takes nothing from a deployer that runs there.
     deployers: adopts ? new Map() : declaredDeployers(opened),
-    namespaces: [...new Set(namespaces)],
+    namespaces: namespacesOfOpened(opened),
     isLimited: wanted.length > 0,
     adopts,
   }
+}
+
+export function namespacesOfOpened({ entry, wanted, policies }: OpenedDirectory): readonly string[] {
+  return wanted.length > 0
+    ? wanted
+    : [...new Set([...entry.namespaces, ...policies.flatMap((one) => namespaceOf(one) ?? [])])]
 }
 
 function declaredDeployers({ entry, policies }: OpenedDirectory): ReadonlyMap<string, string> {

@@ -17,11 +17,11 @@ import { parseInput } from '#policies/store/workspace'
 import { relative } from '#system/paths'
 import type { OpenedNamespace, PolicyStore } from '../policies/open-policies'
 import { isWithin } from '../repository/boundary'
-import { applyCommands, hasCommands, maxListedNamespaces } from './apply-commands'
+import type { ApplyFlags } from './apply-command'
+import { namespacesOfDirectory, withExports } from './apply-directories'
 import { type DeploymentSetting, type DescribedDeployment, describeDeployment } from './describe-deployment'
+import { type CommandSetting, nextCommands } from './next-commands'
 import { planDenyApply } from './plan-deny-apply'
-import { printedNamespacesOf, readOptionsOf } from './print-sources'
-import { type ApplyFlags, trialOfDirectory, trialOfNamespaces } from './trial-commands'
 
 export type ApplySetting = {
   readonly review: ClusterReview
@@ -30,7 +30,7 @@ export type ApplySetting = {
   /** The directory as the user named it. */
   readonly directory: string
   readonly flags: ApplyFlags
-  /** Gives the commands of every namespace, however many there are. */
+  /** Also gives the commands that close a namespace beside those of a repair. */
   readonly isWide: boolean
 }
 
@@ -46,7 +46,8 @@ type ApplyStep = {
 }
 type DueStep = Required<ApplyStep>
 
-export function planApply(setting: ApplySetting): PlannedApply {
+export function planApply(given: ApplySetting): PlannedApply {
+  const setting = { ...given, flags: withExports(given.flags, given.store.repository) }
   const { review, cluster } = setting
   const all = review.reports.map((report) => ({
     report,
@@ -62,7 +63,9 @@ export function planApply(setting: ApplySetting): PlannedApply {
     ...shown.flatMap((one) => stepOf(setting, one)),
   ]
   const due = steps.filter(
-    (step): step is DueStep => step.described !== undefined && step.described.deployment.unapplied?.length !== 0,
+    (step): step is DueStep =>
+      step.described !== undefined &&
+      (step.described.deployment.unapplied?.length !== 0 || deletedBy(step.described).length > 0),
   )
   const isReady = shown.every(({ report }) => report.rollout !== undefined)
   // The commands of a repair close no namespace beside it, unless the whole review is ready.
@@ -70,8 +73,18 @@ export function planApply(setting: ApplySetting): PlannedApply {
   const isRepair =
     review.outcome.isRepair === true || changes.some(({ report }) => awaitingRepair(review).has(report.namespace))
   const offered = isReady || setting.isWide || !isRepair ? due : changes
-  const settled = all.filter(({ report }) => report.rollout !== undefined && report.unapplied?.length === 0)
-  const commands = commandsOf(setting, offered, settled)
+  const commandSetting: CommandSetting = {
+    flags: setting.flags,
+    isWhole: (directory, namespaces) => isWholeDirectory(setting, directory, namespaces),
+  }
+  const routes = offered.map(({ described }) => described.route)
+  const { endTrial, ...commands } = nextCommands(routes, commandSetting)
+  const isFromGit = offered.some(({ described: { deployment } }) => deployment.by.length > 0 || deployment.deployer)
+  const onTrial = all.flatMap(({ report, described: { route } }) =>
+    report.trials.some(({ isOfRollout, subject }) => isOfRollout && subject === report.namespace)
+      ? { ...route, isClosing: true }
+      : [],
+  )
   const waiting = steps.flatMap(({ report, described }) => (described === undefined ? report.namespace : []))
   const denyPolicies = planDenyApply(setting)
   return {
@@ -90,9 +103,11 @@ export function planApply(setting: ApplySetting): PlannedApply {
         due.length === 0,
       waiting,
       unreviewed: waiting.filter((name) => !isJudged(review, name)),
-      opens: offered.flatMap(({ report }) => report.rollout?.protectedWorkloads ?? []),
       ...commands,
-      others: [...commands.others, ...due.flatMap((step) => (offered.includes(step) ? [] : step.report.namespace))],
+      ...(isFromGit && commands.watch.length > 0 && { endTrial }),
+      deleted: offered.flatMap(({ described }) => deletedBy(described)),
+      endRunningTrials: nextCommands(onTrial, commandSetting).endTrial,
+      others: due.flatMap((step) => (offered.includes(step) ? [] : step.report.namespace)),
     },
   }
 }
@@ -173,69 +188,29 @@ function stepOfEdit(setting: ApplySetting, namespace: string): readonly ApplySte
   ]
 }
 
-type PlanCommands = Pick<ApplyPlan, 'enforce' | 'watch' | 'endTrial' | 'others'>
-
-/** The commands of one namespace always name it. */
-const deploymentSettingOf = memoize(
-  ({ cluster, store: { repository, filesOf }, flags }: ApplySetting): DeploymentSetting => ({
-    cluster,
-    repository,
-    filesOf,
-    flags,
-    readOptions: readOptionsOf(repository, flags),
-    isWhole: () => false,
-    trialOf: (namespaces) => trialOfNamespaces(namespaces, flags),
-  }),
-)
-
-/** `settled` are the namespaces that are ready, and whose policies the cluster has. */
-function commandsOf(setting: ApplySetting, due: readonly DueStep[], settled: readonly DueStep[]): PlanCommands {
-  const { review, directory, flags } = setting
-  const isFromGit = due.some(({ described: { deployment } }) => deployment.by.length > 0 || deployment.deployer)
-  // One merge closes every namespace, so the steps for Git leave none out.
-  const closesFromGit = isFromGit && due.some(({ described }) => described.manual.isClosing)
-  const others = setting.isWide || closesFromGit ? [] : omittedUpgrades(review, due)
-  const manuals = due.flatMap((step) => (others.includes(step) ? [] : step.described.manual))
-  const closing = manuals.flatMap(({ namespace, isClosing }) => (isClosing ? namespace : []))
-  // The directory stands for its namespaces only if it closes no other than these.
-  const closesNoOther =
-    review.isCluster &&
-    others.length === 0 &&
-    review.reports.every((report) => !report.isStarted || report.rollout !== undefined)
-  const { enforce, watch, endTrial } = applyCommands(manuals.filter(hasCommands), closing, {
-    ...deploymentSettingOf(setting),
-    isWhole: (printed, namespaces) => isWholeDirectory(setting, printed, namespaces, settled),
-    trialOf: (namespaces) =>
-      namespaces.length > maxListedNamespaces && closesNoOther
-        ? trialOfDirectory(directory, flags)
-        : trialOfNamespaces(namespaces, flags),
-  })
-  return { enforce, watch, ...(closesFromGit && { endTrial }), others: others.map(({ report }) => report.namespace) }
+function deploymentSettingOf({ cluster, store: { repository, filesOf }, flags }: ApplySetting): DeploymentSetting {
+  return { cluster, repository, filesOf, flags }
 }
 
-/** Each Helm release needs commands of its own, so a long list of them is cut short. */
-function omittedUpgrades(review: ClusterReview, due: readonly DueStep[]): readonly DueStep[] {
-  const upgrading = due.filter(({ described }) => described.manual.upgrades.length > 0)
-  if (new Set(upgrading.map(({ described }) => described.manual.upgrades.join())).size <= maxListedNamespaces) return []
-  // An outage lasts until each of its repairs is applied, so a short list keeps them all.
-  const repairs = upgrading.filter(({ report }) => awaitingRepair(review).has(report.namespace))
-  return repairs.length > 0 ? upgrading.filter((step) => !repairs.includes(step)) : upgrading.slice(1)
-}
-
-/** A long list of namespaces can also leave out those for which the same command would change nothing. */
-function isWholeDirectory(
-  setting: ApplySetting,
-  printed: string,
-  namespaces: readonly string[],
-  settled: readonly DueStep[],
-): boolean {
+/** Whether applying the whole directory changes only these namespaces. */
+function isWholeDirectory(setting: ApplySetting, directory: string, namespaces: readonly string[]): boolean {
+  const { review, store } = setting
   const [first] = namespaces
-  if (first === undefined || relative(printed, setting.directory) !== '' || !setting.review.isCluster) return false
-  const unchanged = (namespaces.length > maxListedNamespaces ? settled : []).flatMap(({ described }) =>
-    described.manual.sources.flatMap(({ directory, namespace }) => (directory === printed ? namespace : [])),
+  if (first === undefined || relative(directory, setting.directory) !== '' || !review.isCluster) return false
+  // With -n, another team's fault cannot stop a small change.
+  const unchanged = (namespaces.length > 2 ? review.reports : []).flatMap(({ namespace, unapplied, leftOut }) =>
+    unapplied?.length === 0 && leftOut.length === 0 ? namespace : [],
   )
   // The repository was rendered before the review wrote to it.
-  const edited = [...setting.review.paths].flatMap(([name, paths]) => ([...paths].every(isReviewFile) ? [] : name))
-  const present = [...printedNamespacesOf(editedFilesOf(setting, first), setting.store.repository), ...edited]
+  const edited = [...review.paths].flatMap(([name, paths]) => ([...paths].every(isReviewFile) ? [] : name))
+  const present = [...namespacesOfDirectory(editedFilesOf(setting, first), store.repository), ...edited]
   return present.every((name) => name !== undefined && (namespaces.includes(name) || unchanged.includes(name)))
+}
+
+/** The applied policies that the files have lost, and that `policy apply` therefore deletes. */
+function deletedBy({ deployment, route }: DescribedDeployment): readonly string[] {
+  const isApplied = route.applied.length > 0 && route.deployed.length === 0
+  return deployment.leftOut.flatMap(({ policy, isDropped, isPruned }) =>
+    isApplied && isDropped && !isPruned && policy.includes(` ${route.namespace}/`) ? policy : [],
+  )
 }

@@ -1,28 +1,27 @@
 /** The steps that bring the deny policies of the guarantees into the cluster. They belong to no namespace. */
 
-import { groupBy } from '#base/group-by'
-import { shellCommand } from '#base/shell-command'
 import type { Cluster } from '#objects/model/cluster'
 import { denyPoliciesOf } from '#objects/model/deny-marks'
 import { denyKinds, groupOfKind } from '#policies/deny/deny-kinds'
-import { resourceOfPolicy } from '#policies/deny/list-isolations'
 import { haveSameMeaning, nameOfPolicy, policiesByName } from '#policies/files/deployed-state'
 import type { DenyApply } from '#policies/review/apply-plan'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { parseInput } from '#policies/store/workspace'
 import type { PolicyStore } from '../policies/open-policies'
 import { isWithin } from '../repository/boundary'
-import { type ApplyFlags, clusterOptions } from './trial-commands'
+import { type ApplyFlags, applyCommand } from './apply-command'
+import { directoriesOfPieces } from './apply-directories'
 
 type DenySetting = {
   readonly review: ClusterReview
   readonly cluster: Cluster
-  readonly store: Pick<PolicyStore, 'filesOf'>
+  readonly store: Pick<PolicyStore, 'filesOf'> & Partial<Pick<PolicyStore, 'repository'>>
+  readonly directory: string
   readonly flags: ApplyFlags
 }
 
-/** A policy that the cluster lacks. It has a `path` if kubectl can apply that file alone. */
-type DuePolicy = { readonly kind: string; readonly path: string | undefined; readonly marks: readonly string[] }
+/** A policy that the cluster lacks. It has a `directory` if nothing else deploys it. */
+type DuePolicy = { readonly kind: string; readonly directory: string | undefined; readonly marks: readonly string[] }
 
 export function planDenyApply(setting: DenySetting): DenyApply | undefined {
   const due = findDuePolicies(setting)
@@ -36,30 +35,19 @@ export function planDenyApply(setting: DenySetting): DenyApply | undefined {
   )
   if (due.length + dropped.length === 0) return undefined
 
-  const kubectl = `kubectl${clusterOptions(flags)}`
-  const paths = due.flatMap(({ path }) => path ?? [])
-  const apply = `${kubectl} apply${paths.map(filenameOption).join('')}`
+  const commandFor = (directory: string): string => `${applyCommand(directory, [], flags)} --deny-policies`
+  const directories = due.flatMap(({ directory }) => directory ?? [])
   const kinds = denyKinds.filter(({ name }) => due.some(({ kind }) => kind === name))
   return {
     isDue: due.length > 0,
-    commands: due.length > 0 && paths.length === due.length ? [apply] : [],
+    commands: directories.length === due.length ? [...new Set(directories)].map(commandFor) : [],
     kinds: kinds.map((kind) => `${kind.kind} of ${groupOfKind(kind)}`),
     deployers: [...new Set(due.flatMap(({ marks }) => marks))].flatMap((mark) => {
       const tool = tools.get(mark.split(' ')[0] ?? '')
       return tool === undefined ? [] : { mark, tool }
     }),
-    deletions: [...groupBy(dropped, ({ meta }) => resourceOfPolicy(cluster, meta))].map(
-      ([resource, policies]) =>
-        `${kubectl} delete ${resource}${policies.map(({ meta }) => shellCommand` ${meta.name}`).join('')}`,
-    ),
+    deletions: dropped.length === 0 ? [] : [commandFor(setting.directory)],
   }
-}
-
-/** Returns kubectl's option for one path, after a space. kubectl reads the value as a line of CSV. */
-export function filenameOption(path: string): string {
-  const field = /[",\n]/.test(path) ? `"${path.replaceAll('"', '""')}"` : path
-  // PowerShell splits a word that starts with a quote and needs both kinds of quotes.
-  return field !== path && /['‘-‛]/.test(path) ? shellCommand` --filename=${field}` : shellCommand` -f ${field}`
 }
 
 /** By the kind in the mark of a deployer. */
@@ -68,7 +56,7 @@ const tools: ReadonlyMap<string, 'Argo CD' | 'Flux'> = new Map([
   ['Kustomization', 'Flux'],
 ])
 
-function findDuePolicies({ review, store, cluster }: DenySetting): readonly DuePolicy[] {
+function findDuePolicies({ review, store, cluster, directory }: DenySetting): readonly DuePolicy[] {
   const inFiles = new Set<string>()
   const due: DuePolicy[] = []
   // The namespace that has just written a file knows best what deploys it.
@@ -81,12 +69,18 @@ function findDuePolicies({ review, store, cluster }: DenySetting): readonly DueP
       if (inFiles.has(name)) continue
       inFiles.add(name)
       if (haveSameMeaning(policy, policiesByName(cluster).get(name))) continue
-      const { pathOf, pieces } = store.filesOf(namespace)
+      const view = store.filesOf(namespace)
+      const { pathOf, pieces } = view
       const path = pathOf(parsed.manifests.get(name)?.origin.file ?? '')
       const holding = pieces.filter(({ slots }) => slots.some(({ directory }) => isWithin(directory, path)))
       const marks = holding.flatMap(({ by }) => by?.owner ?? [])
       const isAlone = marks.length === 0 && holding.every(({ isOwn }) => isOwn)
-      due.push({ kind: policy.meta.kind, path: isAlone ? path : undefined, marks })
+      const [ofPiece] = store.repository ? directoriesOfPieces(store.repository, view, holding) : []
+      due.push({
+        kind: policy.meta.kind,
+        directory: isAlone ? (view.directory ?? ofPiece ?? directory) : undefined,
+        marks,
+      })
     }
   }
   return due

@@ -45,7 +45,7 @@ export function openPolicyApi(client: ClusterClient): PolicyApi {
       const collection = await collectionOf(policy)
       const path = `${collection}/${segmentOf(policy.name)}`
       // Without strict validation, the server would drop a mistyped field, and the rule would then admit more.
-      const query = `?fieldManager=portolan&fieldValidation=Strict${isDryRun ? '&dryRun=All' : ''}`
+      const query = `?fieldManager=kubectl-portolan&fieldValidation=Strict${isDryRun ? '&dryRun=All' : ''}`
       if (verb === 'create') await client.create(collection + query, value)
       else if (verb === 'update') await client.update(path + query, value)
       else {

@@ -4,12 +4,10 @@ import { once } from 'node:events'
 import { closeSync, openSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { shellCommand } from '#base/shell-command'
-import { filenameOption } from '#sources/apply/plan-deny-apply'
+import { chainCommands, shellCommand } from '#base/shell-command'
 import { installPowerShell } from '../binaries'
 import { describeLabWith } from '../describe-lab'
-import { printedCommands } from '../shop/printed-commands'
-import { linux, repositoryWith, scratchDirectory, shopDecisions, shopInput } from './system'
+import { scratchDirectory } from './system'
 
 /** Each reads lines from its standard input. At a prompt, zsh has no comments, and both zsh and bash expand `!`. */
 const shellFlags = {
@@ -95,25 +93,14 @@ describeLabWith(['zsh', 'fish', 'micromamba'], 'shells', () => {
   )
 
   test.each(shells)('%s runs no step of an apply after one has failed', async (shell) => {
-    const { out } = await linux(repositoryWith({}), [
-      'policy',
-      'review',
-      'policies',
-      '-n',
-      'shop',
-      ...shopInput,
-      ...shopDecisions,
+    const line = chainCommands([
+      'helm upgrade shop chart --dry-run=server',
+      'helm upgrade shop chart',
+      'portolan policy apply own',
     ])
-    for (const [way, second] of [
-      ['watch', '--trial'],
-      ['enforce', '--first'],
-    ] as const) {
-      const line = printedCommands(out, way)
-      const steps = await paste(shell, [line])
-      expect(steps.slice(4)).toEqual(['portolan [policy] [print] [policies] [-n] [shop]', 'kubectl [apply] [-f] [-]'])
-      for (const [at, failing] of ['--dry-run', second, 'apply -f -'].entries())
-        expect(await paste(shell, [line], failing)).toEqual(steps.slice(0, at + 2))
-    }
+    const steps = await paste(shell, [line])
+    expect(steps.at(-1)).toBe('portolan [policy] [apply] [own]')
+    expect(await paste(shell, [line], '--dry-run')).toEqual(steps.slice(0, 1))
   })
 
   test.each(shells)('%s passes a quoted value unchanged', async (shell) => {
@@ -134,11 +121,6 @@ describeLabWith(['zsh', 'fish', 'micromamba'], 'shells', () => {
       values.map((value) => shellCommand`portolan ${value}`),
     )
     expect(calls).toEqual(values.map((value) => `portolan [${value}]`))
-  })
-
-  test.each(shells)('%s passes a directory with an apostrophe and a comma to kubectl', async (shell) => {
-    const calls = await paste(shell, [`kubectl${filenameOption("Bob's, Inc")}`])
-    expect(calls).toEqual([`kubectl [--filename="Bob's, Inc"]`])
   })
 
   test.each(shells)('%s runs no part of a value that needs both kinds of quotes', async (shell) => {

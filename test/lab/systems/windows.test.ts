@@ -83,7 +83,7 @@ describeLabWith(['wine', 'micromamba'], 'Windows', () => {
     const words = ['policy', 'review', 'deploy/policies', '-n', 'shop', ...shopInput]
     expect((await expectSameAsLinux(withBackslashes, {}, words)).out).toContain('--flows ../sample/flows.jsonl')
     const { out } = await expectSameAsLinux(withBackslashes, {}, [...words, ...shopDecisions])
-    expect(out).toContain('portolan policy print deploy/policies -n shop ')
+    expect(out).toContain('portolan policy apply deploy/policies -n shop')
   })
 
   test('a policy in an example admits nothing', async () => {

@@ -25,7 +25,7 @@ test.each([
   const { close, print, record, read, path } = statedCluster(sketch)
   await close()
   const before = await print()
-  expect([before.code, before.out.includes('kubectl apply')]).toEqual([1, true])
+  expect([before.code, before.out.includes('policy apply')]).toEqual([1, true])
   expect(before.out).not.toMatch(/kubectl delete networkpolicy -n shop old|Do not apply/)
   const files = readdirSync(path('policies/shop')).filter((name) => name.endsWith('.yaml'))
   record({ ...sketch, objects: objects + files.map((name) => `---\n${read(`policies/shop/${name}`)}`).join('') })

@@ -31,7 +31,7 @@ test('one choice writes the missing copies, and the status stays the same', asyn
   })
   const after = await review('--fail-on', 'unapplied')
   expect([after.code, situationIn(after)]).toEqual([0, undefined])
-  expect((await print()).out).toContain('kubectl apply')
+  expect((await print()).out).toContain('policy apply')
 })
 
 test('a decision updates the copies of its ends, without its reason', async () => {
