@@ -68,7 +68,8 @@ export async function runApply(io: Io, directory: string, flags: ApplyCommandFla
   const { from, ...withoutExport } = flags
   const source = flags.dryRun && !selectsLiveCluster(flags) ? flags : withoutExport
   const opened = await openPrintedDirectory(io, directory, flags)
-  if (!(await isConsistent(io, opened, source, 'nothing was written'))) return exitCodes.refused
+  // A deny policy enforces its guarantee whatever the other files say, so their conflicts do not hold it up.
+  if (!flags.denyPolicies && !(await isConsistent(io, opened, source, 'nothing was written'))) return exitCodes.refused
   const { objects, context, applied } = await readAppliedPolicies(io, source, namespacesOfOpened(opened))
   const all = await readDirectoryPolicies(await withReleases(opened, flags, context.cluster), flags.adopt)
   const files = flags.denyPolicies ? onlyDenyPolicies(all) : all
