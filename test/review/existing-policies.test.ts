@@ -184,7 +184,8 @@ test('a handwritten default deny without a rule for DNS gets a warning if the in
   cluster.write('policies/deny.yaml', policy('deny', 'podSelector: {}, policyTypes: [Ingress, Egress]'))
   const review = (...words: string[]) =>
     cluster.run('policy', 'review', './policies', '-n', 'mill', '--flows', './flows.jsonl', ...words)
-  expect((await review('--allow', 'usual')).out).toMatch(/no egress rule of mill has port 53/)
+  cluster.write('policies/out.yaml', policy('out', 'podSelector: {}, egress: [{ports: [{port: 8080}]}]'))
+  expect((await review()).out).toMatch(/no egress rule of mill has port 53/)
   const dns = 'podSelector: {}, policyTypes: [Egress], egress: [{ports: [{port: 53, protocol: UDP}]}]'
   cluster.write('policies/dns.yaml', policy('dns', dns))
   expect((await review()).out).not.toMatch(/has port 53/)

@@ -24,7 +24,7 @@ test('an applied policy violates it too, although the files keep it', async () =
 test('a usual connection against it stays an item, which only a narrower pattern allows', async () => {
   const cluster = await guarded({ ...market, calls: [...market.calls, ['dev/tool', 'payments/api', 8080]] })
   const { code, items } = await cluster.review('--allow', 'all')
-  expect([code, items.map(({ title, decisions: own }) => [title, own])]).toEqual([
+  expect([code, items.map(({ title, choices }) => [title, choices.map(({ verb }) => verb)])]).toEqual([
     1,
     [['dev/tool → payments/api:8080', ['deny']]],
   ])

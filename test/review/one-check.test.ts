@@ -1,13 +1,15 @@
 /** Every command takes its verdict on the files from one check, so none reports success for a contradiction. */
+
 import { rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { closedSource, ofPay, ofShop, sourceSketch } from '../support/closed-source'
+import { statedCluster } from '../support/stated-cluster'
 
 type Source = Awaited<ReturnType<typeof closedSource>>
 
 const decisionsOfShop = 'policies/shop/portolan-decisions.txt'
 
-function writePolicy(shop: Source, namespace: string, spec: string): void {
+function writePolicy(shop: Pick<Source, 'write'>, namespace: string, spec: string): void {
   const head = `apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: ours, namespace: ${namespace}}`
   shop.write(`policies/${namespace}/ours.yaml`, `${head}\nspec: ${spec}\n`)
 }
@@ -105,4 +107,80 @@ describe('a file that cannot mean what it says', () => {
     shop.write(home, 'format 3\n')
     expect((await shop.compile()).code).toBe(0)
   })
+})
+
+describe('a typed line is neither ignored nor widened', () => {
+  const ofYard = 'policies/yard/portolan-access.txt'
+
+  test('a new namespace gets cluster DNS from the other files', async () => {
+    const shop = await closedSource()
+    shop.write(ofYard, 'format 3\nnamespace yard\n')
+    expect((await print(shop)).code).toBe(2)
+    expect((await shop.compile()).code).toBe(0)
+    expect(shop.read(ofYard)).not.toContain('dns=none')
+    expect((await print(shop, '-n', 'yard')).out).toContain('k8s-app: kube-dns')
+  })
+
+  test('a new namespace is refused if nothing shows cluster DNS, unless it needs none', async () => {
+    const { write, run } = statedCluster(sourceSketch)
+    write(ofYard, 'format 3\nnamespace yard\n')
+    const compile = () => run('policy', 'compile', './policies')
+    expect(await compile()).toMatchObject({ code: 2, err: expect.stringContaining('dns=none') })
+    write(ofYard, 'format 3\nnamespace yard | dns=none\n')
+    expect((await compile()).code).toBe(0)
+  })
+
+  test('only=egress writes no ingress rule, also with objects', async () => {
+    const shop = await closedSource()
+    shop.type(ofShop, 'allow shop/mail -> shop/db:5432 | only=egress')
+    expect((await shop.compile('--from', './cluster.yaml')).code).toBe(1)
+    expect([shop.read(ofShop), await shop.works('shop/mail', 'shop/db:5432')]).toEqual([
+      expect.stringContaining('only=egress'),
+      false,
+    ])
+  })
+
+  test('only=ingress does not isolate a server whose ingress is open', async () => {
+    const shop = await closedSource(sourceSketch, '--direction', 'egress')
+    shop.type(ofShop, 'allow shop/mail -> shop/db:5432 | only=ingress')
+    expect(await shop.compile()).toMatchObject({ code: 2, err: expect.stringContaining('every other client') })
+  })
+
+  test('an imported half is named, and keeps status 0', async () => {
+    const shop = await closedSource()
+    shop.type(ofShop, 'allow shop/mail -> shop/db:5432 | by=adopted only=egress')
+    expect(await shop.compile()).toMatchObject({ code: 0, out: expect.stringMatching(/Warning.*ingress of shop/s) })
+  })
+
+  test('one port cannot have two protocols', async () => {
+    const shop = await closedSource()
+    expect(await shop.allow('shop/web', 'shop/db:53,53/UDP')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('53 and 53/UDP in two lines'),
+    })
+  })
+})
+
+describe('a review fails without a flag', () => {
+  test.each([
+    ['that ran beside the pods of the cluster', '2026-11-02', true],
+    ['unless they are older than those pods', '2026-12-01', false],
+  ])('for the flows of other pods %s', async (_title, day, isForeign) => {
+    const shop = await closedSource()
+    shop.edit('cluster.yaml', (text) =>
+      text.replaceAll('phase: Running', `phase: Running, startTime: '${day}T00:00:00Z'`),
+    )
+    shop.edit('flows.jsonl', (text) => text.replaceAll('x2x4z', 'q7m9z').replaceAll('10.244.', '10.100.'))
+    expect((await shop.review()).codes.includes('record-foreign')).toBe(isForeign)
+  })
+})
+
+test('a handwritten default deny gets the rule for DNS, also without objects', async () => {
+  const shop = statedCluster({ workloads: ['shop/web', 'shop/api'], calls: [['shop/web', 'shop/api', 8080]] })
+  writePolicy(shop, 'shop', '{podSelector: {}, policyTypes: [Ingress, Egress]}')
+  const input = ['./policies', '-n', 'shop', '--flows', './flows.jsonl']
+  const { err, out } = await shop.run('policy', 'review', ...input, '--allow', 'usual')
+  expect([err, out]).toEqual(['', expect.not.stringContaining('unable to resolve')])
+  expect((await shop.run('policy', 'compile', './policies', '--check')).code).toBe(0)
+  expect((await shop.run('policy', 'print', './policies')).out).toContain('k8s-app: kube-dns')
 })

@@ -190,8 +190,8 @@ test.each(['office', 'visitors'])('blocking any client keeps the allowed access 
 })
 
 test.each([
-  ['Cluster', 'internet -> shop/*', [], 'applied'],
-  ['Cluster', '203.0.113.0/24 -> shop/web', [], 'applied'],
+  ['Cluster', 'internet -> shop/*', [], 'refuted'],
+  ['Cluster', '203.0.113.0/24 -> shop/web', [], 'refuted'],
   ['Cluster', 'internet -> shop/*', ['--except', 'internet -> shop/web:8080'], 'enforced'],
   ['Cluster', 'internet -> shop/db', [], 'enforced'],
   ['Local', 'internet -> shop/*', [], 'enforced'],
@@ -202,5 +202,5 @@ test.each([
   shop.write('objects.json', JSON.stringify(objects))
   expect(await shop.decide('--never', pattern, ...flags)).toBeUndefined()
   const [guarantee] = shop.review.summary.patterns.guarantees
-  expect([guarantee.state, guarantee.forwardedBy]).toEqual([state, state === 'applied' ? 'shop/web' : undefined])
+  expect([guarantee.state, guarantee.status]).toEqual([state, state === 'refuted' ? 'violated' : 'holds'])
 })

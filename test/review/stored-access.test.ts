@@ -45,7 +45,7 @@ test('each allowed connection has one line with its date and its reason', async 
     `allow shop/api -> shop/db:5432 | ${decided}`,
     `allow shop/mail -> shop/api:8080 | ${decided}`,
     `allow shop/web -> shop/api:8080 | ${decided}`,
-    ...['api', 'db', 'mail', 'web'].map((name) => `workload shop/${name} Deployment app=${name}`),
+    ...['api', 'db', 'mail', 'web'].map((name) => `workload shop/${name} Deployment app=${name} | ports=8080`),
   ])
 })
 

@@ -118,7 +118,7 @@ function verdictOf({ pattern, hops, paths, outsidePaths, isOnlyPossible, doubt, 
 
 function cellsOf(path: readonly ReachStep[]): readonly string[] {
   const last = path.at(-1)
-  return [path[0]?.from ?? '', last?.to ?? '', last?.ports ?? '']
+  return [path[0]?.from ?? '', last?.to ?? '', `${last?.ports ?? ''}${last?.way ? `, by ${last.way}` : ''}`]
 }
 
 function stopsOf(path: readonly ReachStep[]): string {

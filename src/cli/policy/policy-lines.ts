@@ -13,7 +13,7 @@ const endsHelp = `CLIENT and SERVER are one of:
   shop/tier=cache  shop/*  '*'    the pods with a label, of a namespace, or all
   10.20.0.0/22  api.example.org   addresses, or a DNS name
   internet  nodes  api-server
-PORT is that of the pods, and not that of their Service:
+The name, address or port of a Service is resolved to its pods. PORT is one of:
   443  80,443  8000-8099  53/UDP  '*'`
 
 const allowHelp = `

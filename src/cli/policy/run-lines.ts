@@ -8,6 +8,7 @@ import { selectsLiveCluster } from '#cli/input/read-inputs-objects'
 import { terminalStyle } from '#cli/io'
 import { printDay } from '#flows/instant'
 import { accessFile } from '#policies/access/access-line'
+import { withServiceWord } from '#policies/check/resolve-ends'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { hasArrow } from '#policies/patterns/typed-text'
@@ -129,7 +130,7 @@ function choiceOfAction(
     throw badArgument(
       `write the client and the server without an arrow, as in: portolan policy ${kind} shop/web shop/api:8080`,
     )
-  const pattern = parsePattern(connection.join(' -> '), 'the connection')
+  const pattern = parsePattern(`${connection[0]} -> ${withServiceWord(connection[1])}`, 'the connection')
   if (kind === 'allow' && pattern.ports === undefined)
     throw badArgument(`${connection[1]} needs its port; add :PORT, or ':*' for all`)
   return { verb: kind === 'allow' ? 'allow' : 'deny', pattern, reason: reason || undefined }

@@ -31,6 +31,7 @@ import type { Evidence } from './collect-evidence'
 import { emptyOwnPolicies } from './empty-own-policies'
 import { createGroupRules, type GroupRules, withGroups } from './group-rules'
 import { judgeAbsentEnds } from './judge-absent-ends'
+import { withNamedAddresses } from './named-addresses'
 import { withoutTestPolicies } from './packet-tests'
 import { isRejectedByAgent } from './rejected-policies'
 import { findWrittenRules } from './written-rules'
@@ -98,7 +99,9 @@ function withoutDeclinedRanges(given: Omit<ClusterAssessment, Derived>): Ledger[
 
 export function withStandings(given: Omit<ClusterAssessment, Derived>): ClusterAssessment {
   const verdictOf = given.isUnrecorded
-    ? memoize((need: Need) => judgeAbsentEnds(given, need, given.verdictOf(need)))
+    ? memoize((need: Need) =>
+        judgeAbsentEnds(given, need, withNamedAddresses(given.decisions, need, given.verdictOf(need))),
+      )
     : withoutDeclinedRanges(given)
   const sources = { ...given, verdictOf }
   return { ...sources, ...createGroupRules(sources), standingOf: memoize((need: Need) => standingOf(sources, need)) }

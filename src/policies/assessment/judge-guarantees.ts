@@ -160,7 +160,7 @@ const knownResults = memoize((_population: Population) => new Map<string, Possib
 
 /** Whether an end names a workload or a namespace that does not exist. */
 export function isMissing(
-  assessment: Pick<ClusterAssessment, 'inventory' | 'later' | 'policyIndex' | 'unlisted'>,
+  assessment: Pick<ClusterAssessment, 'context' | 'inventory' | 'later' | 'policyIndex' | 'unlisted'>,
   end: PodsEnd,
 ): boolean {
   if (end.kind === 'workload') return matchesNoPod(assessment, end)

@@ -81,7 +81,7 @@ function deniedPorts(
 
 /** The rules of the namespace that an allowed pattern uses, whatever the record shows. */
 export function servingRulesOf(
-  view: NamespacePolicies & Pick<Assessed, 'decisions' | 'later' | 'unlisted'>,
+  view: NamespacePolicies & Pick<Assessed, 'context' | 'decisions' | 'later' | 'unlisted'>,
 ): readonly RuleAtPort[] {
   return patternsWith(view, 'allow')
     .filter(({ pattern }) => !podEndsOf(pattern).some((end) => isMissing(view, end)))

@@ -3,22 +3,21 @@
 import { isGlob, matchesGlob } from '#base/glob'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { directions, podsIn, subjectSideOf } from '#policies/access/access'
-import type { AccessLine } from '#policies/access/access-line'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { subjectOfPolicy } from '#policies/access/access-of'
-import { containsPorts, isSameEnd } from '#policies/access/beyond'
+import { containsPorts } from '#policies/access/beyond'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, podEndsOf, printPattern } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf, isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
 import { deniesByDefault } from '#policies/store/lines/namespace-line'
 import { rowPortsOfPattern } from '#policies/store/lines/row'
-import { workloadsAt } from '#policies/store/lines/workload-line'
 import { statePattern } from '#policies/store/pattern-decisions'
-import { contextOfStore, relateToPattern, workloadsOfStore } from '#policies/store/relate-ends'
+import { contextOfStore, relateToPattern } from '#policies/store/relate-ends'
 import { connectionsOfTitle } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
+import { findWrongEnd, mayBeOfCluster, reviewedLinesTo, showsPorts, undeclaredPortsOf } from './check-ends'
 import type { CheckedFiles } from './known-ends'
 import type { CheckResults, ConnectionConflict, LineDoubt, LineNote } from './verdict'
 import { typedConnectionOf } from './verdict'
@@ -26,10 +25,11 @@ import { typedConnectionOf } from './verdict'
 type Unchecked = Extract<LineDoubt, { readonly kind: 'unchecked' }>['subject']
 
 export function checkAllowed(files: CheckedFiles, pattern: Pattern): CheckResults {
+  const wrong = findWrongEnd(files, 'allow', pattern)
   return {
-    conflicts: denyingEndsOf(files, pattern),
+    conflicts: [...denyingEndsOf(files, pattern), ...(wrong === undefined ? [] : [wrong])],
     doubts: doubtsOfAllowed(files, pattern),
-    notes: unreadEndsOf(files.workspace, pattern),
+    notes: [...unreadEndsOf(files.workspace, pattern), ...undeclaredPortsOf(files, pattern)],
   }
 }
 
@@ -75,9 +75,11 @@ function unreadEndsOf(workspace: Workspace, pattern: Pattern): readonly LineNote
   })
 }
 
-export function doubtsOfAllowed({ workspace, objects }: CheckedFiles, pattern: Pattern): readonly LineDoubt[] {
+export function doubtsOfAllowed(files: CheckedFiles, pattern: Pattern): readonly LineDoubt[] {
+  const { workspace, objects } = files
   const isChecked = (subject: Unchecked): boolean => {
     if (objects === undefined) return false
+    if (subject === 'address') return objects.showsAddresses()
     if (subject === 'port') return objects.knowsEnds({ ...pattern, client: pattern.server })
     // Manifests show neither the plugin nor which pods are enrolled.
     const showsSubject = subject === 'mesh' ? objects.hasMesh() : objects.showsPlatform()
@@ -91,15 +93,11 @@ export function doubtsOfAllowed({ workspace, objects }: CheckedFiles, pattern: P
 /** Returns what the rules of a stated line depend on, and no other line shows. */
 export function uncheckedOf(workspace: Workspace, pattern: Pattern): readonly Unchecked[] {
   const { server } = pattern
-  if (!isPods(server)) return []
+  if (!isPods(server)) return mayBeOfCluster({ workspace, objects: undefined }, workspace, server) ? ['address'] : []
   const platforms = [...workspace.keys()]
     .filter((name) => podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, name)))
     .flatMap((name) => compiledNamespaceOf(workspace, name)?.target.platform ?? [])
   const ports = pattern.ports === undefined ? [] : rowPortsOfPattern(pattern.ports).list
-  const selectors =
-    server.kind === 'workload'
-      ? workloadsAt(workloadsOfStore(storeOf(workspace)), server).flatMap((one) => one.selectors)
-      : []
   const { lines } = knownDecisions(workspace).access
   // Only objects give a stated line a rule for another port, such as that of a tunnel.
   const { id } = statePattern({ verb: 'allow', pattern })
@@ -107,16 +105,15 @@ export function uncheckedOf(workspace: Workspace, pattern: Pattern): readonly Un
   const reviewed = lines.filter(({ by }) => by !== 'pattern')
   // A review has written the rules of this very connection.
   if (connectionsOfTitle(printPattern(pattern)).every((own) => reviewed.some(({ title }) => title === own))) return []
-  const others = reviewed.filter(({ servers }) => servers.some((end) => selectors.some((own) => isSameEnd(own, end))))
-  const hasPorts = (own: readonly AccessLine[]): boolean =>
-    containsPorts(
-      own.flatMap((line) => line.ports),
-      ports,
-    )
-  const isPortKnown = server.kind !== 'workload' || pattern.ports?.ranges === 'any' || hasPorts(others)
-  const isServiceKnown = hasPorts(others.filter(({ direction, hasNoRule }) => direction !== 'ingress' && !hasNoRule))
+  const atClient = reviewedLinesTo(workspace, server).filter(
+    ({ direction, hasNoRule }) => direction !== 'ingress' && !hasNoRule,
+  )
+  const isServiceKnown = containsPorts(
+    atClient.flatMap((line) => line.ports),
+    ports,
+  )
   return [
-    ...(isPortKnown ? [] : ['port' as const]),
+    ...(showsPorts(workspace, pattern) ? [] : ['port' as const]),
     ...(platforms.some(({ hasMesh }) => hasMesh) ? ['mesh' as const] : []),
     ...(platforms.some(({ seesClusterIps }) => seesClusterIps) && !isServiceKnown ? ['service' as const] : []),
   ]

@@ -22,6 +22,7 @@ import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { contextOfStore, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
+import { stillWorks } from './check-ways'
 import type { Leak } from './find-leaks'
 import { findLeaks, placeOfRule } from './find-leaks'
 import type { CheckedFiles, ExceptedPattern } from './known-ends'
@@ -50,17 +51,32 @@ export function checkDenials(files: CheckedFiles, namespaces: readonly string[])
 
 /** Tests one pattern. Whoever blocks it now has not accepted a rule that admits it. */
 export function checkBlocked(files: CheckedFiles, pattern: Pattern): Partial<CheckResults> {
-  const { workspace } = files
+  const { workspace, objects } = files
+  const connection = typedConnectionOf(pattern)
+  const denials = denialsOfPattern(workspace, pattern)
+  const found = denials.flatMap((denial) => conflictsOfLeaks(workspace, leaksOfDenial(workspace, denial), connection))
+  if (found.length === 0 && !objects?.knowsEnds(pattern)) return {}
+  const question = { pattern, exceptions: denials.flatMap((denial) => sparedPatternsOf(workspace, denial)) }
+  if (found.length > 0 || objects === undefined) return settleConflicts(files, found, question)
+  const result = objects.reach(question)
+  if (result.kind === 'allowed') return { conflicts: [stillWorks(connection, result.example)] }
+  const forwarded = result.kind === 'unknown' && result.example?.way !== undefined ? result.example : undefined
+  return { doubts: forwarded ? [{ kind: 'possible', conflict: stillWorks(connection, forwarded) }] : [] }
+}
+
+/** Returns the rules through which a part of a pattern passes, whichever line has them. */
+export function leaksOfPattern(workspace: Workspace, pattern: Pattern): readonly Leak[] {
+  return denialsOfPattern(workspace, pattern).flatMap((denial) =>
+    accessIn(denial).flatMap((access) => findLeaks(workspace, access, () => false)),
+  )
+}
+
+function denialsOfPattern(workspace: Workspace, pattern: Pattern): readonly AccessLine[] {
   const home = compiledNamespacesOf(workspace).find(({ line }) =>
     podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, line.name)),
   )
   const context = contextOfStore(storeOf(workspace), home?.target.platform)
-  const denials = linesOfRow(context, rowOfPattern('deny', pattern, new Map()), '')
-  const found = denials.flatMap((denial) =>
-    conflictsOfLeaks(workspace, leaksOfDenial(workspace, denial), typedConnectionOf(pattern)),
-  )
-  const exceptions = found.length === 0 ? [] : denials.flatMap((denial) => sparedPatternsOf(workspace, denial))
-  return settleConflicts(files, found, { pattern, exceptions })
+  return linesOfRow(context, rowOfPattern('deny', pattern, new Map()), '')
 }
 
 function mayHaveEndIn({ clients, servers }: AccessLine, namespaces: readonly string[]): boolean {
@@ -76,8 +92,15 @@ function checkDenial(files: CheckedFiles, denial: AccessLine): Settled {
   const leaks = leaksOfDenial(workspace, denial).filter(
     (leak) => !isAccepted(workspace, denial, leak) && (leak.rules.length > 0 || hasOnlyOpenEnds(workspace, access)),
   )
-  if (access === undefined || leaks.length === 0) return { conflicts: [], doubts: [] }
+  if (access === undefined) return { conflicts: [], doubts: [] }
   const connection = wordsOfAccess(workloadsOfStore(storeOf(workspace)), access)
+  if (leaks.length === 0) {
+    const mayBeForwarded = files.objects !== undefined && access.server.kind === 'pods'
+    const question = mayBeForwarded ? questionOfDenial(workspace, denial, connection) : undefined
+    const example = question && files.objects?.findForwardedCall(question)
+    const isOpen = example !== undefined && !isAccepted(workspace, denial, { rules: [], isCertain: true })
+    return { conflicts: isOpen ? [stillWorks(connection, example)] : [], doubts: [] }
+  }
   const { conflicts, doubts } = settleConflicts(
     files,
     conflictsOfLeaks(workspace, leaks, connection),
@@ -108,6 +131,8 @@ function inheritedLinesOf(workspace: Workspace): readonly AccessLine[] {
 
 /** A denial of one connection has its ends under each of their names. The first is its own. */
 function accessOfDenial(workspace: Workspace, denial: AccessLine): Access | undefined {
+  // A denial of any client only declines a rule for all of them, and leaves the lines for single clients.
+  if (!deniesSet(denial) && denial.clients.some(({ kind }) => kind === 'everyone')) return undefined
   const table = workloadsOfStore(storeOf(workspace))
   const [client, server] = [denial.clients, denial.servers].map(
     (ends) => ends.find((end) => end.kind === 'name' || workloadOfEnd(table, end)) ?? ends[0],
@@ -170,6 +195,7 @@ function questionOfDenial(
 }
 
 function sparedPatternsOf(workspace: Workspace, denial: AccessLine): readonly Pattern[] {
+  if (!deniesSet(denial)) return []
   const table = workloadsOfStore(storeOf(workspace))
   const ends = namespacesOfLine(denial)
   const permits = compiledNamespacesOf(workspace)

@@ -2,16 +2,18 @@
 
 import { distinctValues } from '#base/distinct-values'
 import { matchesGlob } from '#base/glob'
-import type { Pattern } from '#policies/patterns/pattern'
-import { podEndsOf } from '#policies/patterns/pattern'
-import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
+import { isPods, podEndsOf } from '#policies/patterns/pattern'
+import { knownDecisions } from '#policies/reconcile/settle-lines'
 import type { Workspace } from '#policies/store/workspace'
 import { conflictsOfAcceptances } from './check-acceptances'
 import { checkAllowed, doubtsOfAllowed } from './check-allowed'
 import { checkBlocked, checkDenials } from './check-denials'
+import { absentEndsOf, checkEndsOfLines, doubtsOfDenied, findWrongEnd } from './check-ends'
 import { checkGuarantees } from './check-guarantees'
+import { checkOtherEnds } from './check-other-ends'
 import { conflictsOfRules } from './check-rules'
-import { conflictsOfEnds } from './compare-ends'
+import { checkWaysOfAllowed } from './check-ways'
+import { compareSource } from './compare-source'
 import { conflictsOfWorkloads } from './compare-workloads'
 import type { CheckedFiles, ObjectFacts } from './known-ends'
 import { rejectBrokenFiles } from './reject-broken-files'
@@ -26,9 +28,7 @@ export function checkFiles(workspace: Workspace, claim: FilesClaim, objects?: Ob
   rejectBrokenFiles(workspace, namespaces)
   const files = { workspace, objects }
   const results =
-    claim.kind === 'directory'
-      ? checkDirectory(files, namespaces, claim.added)
-      : checkConnection(files, namespaces, claim)
+    claim.kind === 'directory' ? checkDirectory(files, namespaces, claim) : checkConnection(files, namespaces, claim)
   const conflicts = distinctValues(results.flatMap((one) => one.conflicts ?? []))
   const doubts = distinctValues(results.flatMap((one) => one.doubts ?? []))
   return {
@@ -48,18 +48,28 @@ function namespacesOfClaim(workspace: Workspace, claim: FilesClaim): readonly st
 function checkDirectory(
   files: CheckedFiles,
   namespaces: readonly string[],
-  added: readonly Pattern[] = [],
+  { added = [], denied = [] }: Extract<FilesClaim, { readonly kind: 'directory' }>,
 ): readonly Partial<CheckResults>[] {
   const { workspace } = files
-  const permits = namespaces.flatMap((name) => compiledNamespaceOf(workspace, name)?.lines.permits ?? [])
+  const compared = compareSource(workspace, '', namespaces)
+  const permits = compared.flatMap(({ lines }) => lines.permits)
+  const stated = new Set(permits.map(({ facts }) => facts.id))
+  const ofOutsideClients = knownDecisions(workspace).patterns.flatMap(({ id, pattern }) =>
+    stated.has(id) && !isPods(pattern.client) ? pattern : [],
+  )
   return [
-    { conflicts: conflictsOfRules(workspace, namespaces) },
+    { conflicts: conflictsOfRules(workspace, compared) },
     checkGuarantees(files, namespaces),
     { conflicts: conflictsOfWorkloads(workspace, namespaces) },
-    { conflicts: conflictsOfEnds(workspace, permits) },
+    ...checkOtherEnds(files, permits),
+    checkEndsOfLines(files, namespaces),
+    ...ofOutsideClients.map((pattern) => ({ conflicts: checkWaysOfAllowed(files, pattern).conflicts ?? [] })),
     checkDenials(files, namespaces),
     { conflicts: conflictsOfAcceptances(workspace, namespaces) },
     { doubts: added.flatMap((pattern) => doubtsOfAllowed(files, pattern)) },
+    { doubts: denied.flatMap((pattern) => doubtsOfDenied(files, workspace, pattern)) },
+    { notes: added.flatMap((pattern) => absentEndsOf(files, 'allow', pattern)) },
+    { notes: denied.flatMap((pattern) => absentEndsOf(files, 'block', pattern)) },
   ]
 }
 
@@ -67,10 +77,14 @@ function checkDirectory(
 function checkConnection(
   files: CheckedFiles,
   ends: readonly string[],
-  { kind, pattern }: Exclude<FilesClaim, { readonly kind: 'directory' }>,
+  { kind, pattern, address, former }: Exclude<FilesClaim, { readonly kind: 'directory' }>,
 ): readonly Partial<CheckResults>[] {
-  const notes = conflictsOfRules(files.workspace, ends).map(
+  const notes = conflictsOfRules(files.workspace, compareSource(files.workspace, '', ends)).map(
     ({ namespace }): LineNote => ({ kind: 'other-lines', namespace }),
   )
-  return [kind === 'allowed' ? checkAllowed(files, pattern) : checkBlocked(files, pattern), { notes }]
+  const common = { notes: [...absentEndsOf(files, kind === 'allowed' ? 'allow' : 'block', pattern), ...notes] }
+  if (kind === 'allowed') return [checkAllowed(files, pattern), checkWaysOfAllowed(files, pattern, address), common]
+  const wrong = findWrongEnd(files, 'block', pattern)
+  const ofEnds = { conflicts: wrong === undefined ? [] : [wrong], doubts: doubtsOfDenied(files, former, pattern) }
+  return [checkBlocked(files, pattern), ofEnds, common]
 }

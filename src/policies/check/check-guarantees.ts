@@ -20,7 +20,8 @@ import { rowPortsOfPattern } from '#policies/store/lines/row'
 import { contextOfStore, wordsOfAccess } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
-import { findLeaks, placeOfRule } from './find-leaks'
+import { stillWorks } from './check-ways'
+import { findLeaks, mayBeDenied, placeOfRule } from './find-leaks'
 import type { ExceptedGuarantee } from './find-violations'
 import { findViolations, guaranteesOf, relateToGuarantee } from './find-violations'
 import type { CheckedFiles } from './known-ends'
@@ -28,6 +29,7 @@ import { patternOfConnection } from './known-ends'
 import type { Settled } from './settle-conflicts'
 import { settleConflicts } from './settle-conflicts'
 import type { CheckResults, ConnectionConflict } from './verdict'
+import { typedConnectionOf } from './verdict'
 
 export function checkGuarantees(files: CheckedFiles, namespaces: readonly string[]): Partial<CheckResults> {
   const { workspace } = files
@@ -38,25 +40,42 @@ export function checkGuarantees(files: CheckedFiles, namespaces: readonly string
     if (compiled === undefined) return []
     const context = contextOfStore(storeOf(workspace), compiled.target.platform)
     // The command that wrote a line has tested what its selectors leave open.
-    const conflicts = findViolations(context, decisions, compiled.lines.permits)
+    const guarantees = guaranteesOf(context, decisions)
+    const ofLines = findViolations(context, decisions, compiled.lines.permits)
       .filter(({ isCertain }) => isCertain)
-      .map(
-        ({ permit, guarantee }): ConnectionConflict => ({
-          kind: 'guarantee',
-          connection: wordsOfAccess(context.workloads, permit),
-          guarantee: guarantee.text,
-          line: permit.facts.place ?? '',
-          isCertain: true,
-        }),
-      )
-    const ofRules = guaranteesOf(context, decisions).flatMap((one) => checkHandwritten(files, namespace, context, one))
-    return [{ conflicts, doubts: [] }, ...ofRules]
+      .map(({ permit, guarantee }): Settled => {
+        const isCertain = !mayBeDenied(workspace, permit)
+        const [connection, line] = [wordsOfAccess(context.workloads, permit), permit.facts.place ?? '']
+        const conflict = { kind: 'guarantee', connection, guarantee: guarantee.text, line, isCertain } as const
+        if (isCertain) return { conflicts: [conflict], doubts: [] }
+        const exceptions = guarantees.find((one) => one.guarantee === guarantee)?.exceptions ?? []
+        const question = { pattern: guarantee.pattern, exceptions: exceptions.map(({ pattern }) => pattern) }
+        return settleConflicts(files, [{ conflict, isCertain }], question)
+      })
+    const ofRules = guarantees.flatMap((one) => checkHandwritten(files, namespace, context, one))
+    return [...ofLines, ...ofRules]
   })
   const conflicts = results.flatMap((one) => one.conflicts)
   return {
-    conflicts: [...groupBy(conflicts, ({ connection }) => connection.join()).values()].map(([first]) => first),
+    conflicts: [
+      ...groupBy([...conflicts, ...forwardedViolationsOf(files, namespaces)], ({ connection }) =>
+        connection.join(),
+      ).values(),
+    ].map(([first]) => first),
     doubts: results.flatMap(({ doubts }) => doubts),
   }
+}
+
+function forwardedViolationsOf(files: CheckedFiles, namespaces: readonly string[]): readonly ConnectionConflict[] {
+  const { workspace } = files
+  return guaranteesOf(contextOfStore(storeOf(workspace)), knownDecisions(workspace)).flatMap(
+    ({ guarantee, exceptions }) => {
+      const { pattern } = guarantee
+      const example = files.objects?.findForwardedCall({ pattern, exceptions: exceptions.map((one) => one.pattern) })
+      const isInScope = example?.namespaces.some((name) => namespaces.includes(name))
+      return example !== undefined && isInScope ? stillWorks(typedConnectionOf(pattern), example) : []
+    },
+  )
 }
 
 /** A handwritten rule violates a guarantee if the other end lets a part of what they share through. */

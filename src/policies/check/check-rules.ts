@@ -15,15 +15,18 @@ import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
 import { lineOfRule } from '#policies/write/refuse-edits'
 import type { ComparedNamespace } from './compare-source'
-import { compareSource, describeDifferences } from './compare-source'
+import { describeDifferences } from './compare-source'
 import type { RulesDiffer } from './verdict'
 
 /** Rules that only have another form admit what the lines say, and are no conflict. */
-export function conflictsOfRules(workspace: Workspace, namespaces: readonly string[]): readonly RulesDiffer[] {
+export function conflictsOfRules(
+  workspace: Workspace,
+  namespaces: readonly ComparedNamespace[],
+): readonly RulesDiffer[] {
   const table = workloadsOfStore(storeOf(workspace))
-  return compareSource(workspace, '', namespaces).flatMap((compared) => {
+  return namespaces.flatMap((compared) => {
     const namespace = compared.line.name
-    const { opened, closed, defaultDenies } = describeDifferences(workspace, [compared])
+    const { opened, closed, defaultDenies } = describeDifferences(workspace, [withoutEndedWaits(compared)])
     const lists = {
       opened: lacksDnsRule(compared) ? [...opened, `${namespace}/* → cluster DNS`] : opened,
       closed,
@@ -33,6 +36,14 @@ export function conflictsOfRules(workspace: Workspace, namespaces: readonly stri
     }
     return Object.values(lists).every(({ length }) => length === 0) ? [] : { kind: 'rules-differ', namespace, ...lists }
   })
+}
+
+/** A team answers a wait only in the client's file. The server's rule then admits nothing, and follows at its next write. */
+function withoutEndedWaits(compared: ComparedNamespace): ComparedNamespace {
+  const { comparison, storedLines } = compared
+  const waiting = storedLines.permits.filter(({ facts, direction }) => facts.verb === 'wait' && direction === 'ingress')
+  const stale = comparison.stale.filter(({ rule }) => beyond([rule], waiting).length > 0)
+  return { ...compared, comparison: { ...comparison, stale } }
 }
 
 /** A missing default deny is named as a whole. */

@@ -29,6 +29,6 @@ export function conflictsOfWorkloads(workspace: Workspace, namespaces: readonly 
 export function differenceOf(line: WorkloadLine, wanted: WorkloadLine, path: string): readonly LabelsDiffer[] {
   const selectors = wanted.selectors.filter((selector) => !line.selectors.some((own) => endsMayOverlap(own, selector)))
   if (selectors.length === 0) return []
-  const lines = printWorkloadLines({ ...wanted, selectors, group: undefined })
+  const lines = printWorkloadLines({ ...wanted, selectors, group: undefined, ports: undefined })
   return [{ kind: 'labels-differ', workload: `${line.namespace}/${line.name}`, path, lines }]
 }

@@ -63,7 +63,7 @@ function joinRule(table: WorkloadTable, leak: Leak, { isCertain, ...added }: Pos
 }
 
 /** True if a policy of the files can deny what a rule allows. Only the policy engine knows their order. */
-function mayBeDenied(workspace: Workspace, access: Access): boolean {
+export function mayBeDenied(workspace: Workspace, access: Access): boolean {
   return accessSides.some((side) => {
     const namespace = namespaceOfEnd(access[side]) ?? ''
     if (!workspace.has(namespace)) return false

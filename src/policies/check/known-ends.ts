@@ -3,9 +3,10 @@
 import { undefinedOnError } from '#base/failure'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { parsePattern } from '#policies/patterns/parse-pattern'
-import type { Pattern } from '#policies/patterns/pattern'
+import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
+import type { ServedPort } from '#policies/store/lines/served-ports'
 import type { Workspace } from '#policies/store/workspace'
-import type { TypedConnection } from './verdict'
+import type { StillWorks, TypedConnection, WayFails } from './verdict'
 
 export type CheckedFiles = { readonly workspace: Workspace; readonly objects: ObjectFacts | undefined }
 
@@ -15,12 +16,45 @@ export type ObjectFacts = {
   readonly knowsEnds: (pattern: Pattern) => boolean
   /** Returns the ends at which the policies deny a connection of a pattern. */
   readonly cutsOf: (pattern: Pattern) => readonly { readonly namespace: string; readonly direction: Direction }[]
-  /** Whether the policies allow any of these connections. */
-  readonly reach: (connections: ExceptedPattern) => 'none' | 'allowed' | 'unknown'
+  /** Whether the policies allow any of these connections, by any way. */
+  readonly reach: (connections: ExceptedPattern) => Reached
+  /** Returns one of these connections that works only by a load balancer, a node port or a host port. */
+  readonly findForwardedCall: (connections: ExceptedPattern) => ExampleCall | undefined
+  /** Tries each of those ways to the server of a pattern. */
+  readonly tryWays: (pattern: Pattern) => readonly TriedWay[]
+  /** Returns undefined unless the server of the pattern is the name or an address of a Service. */
+  readonly resolveService: (pattern: Pattern) => ResolvedPattern | undefined
+  /** Returns undefined if the objects have no pod of the end. */
+  readonly servedPortsOf: (end: PodsEnd) => readonly ServedPort[] | undefined
+  readonly namespaces: () => readonly string[]
+  /** As `NAMESPACE/NAME`. */
+  readonly services: () => readonly string[]
+  readonly hasWorkloads: () => boolean
+  /** False for manifests, which can lack what the cluster has. */
+  readonly isRunning: () => boolean
+  /** True if the objects have the addresses of the pods or of the Services. */
+  readonly showsAddresses: () => boolean
   readonly hasMesh: () => boolean
   /** False for manifests, which do not show the network plugin. */
   readonly showsPlatform: () => boolean
 }
+
+export type Reached =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'allowed'; readonly example: ExampleCall }
+  | { readonly kind: 'unknown'; readonly example?: ExampleCall | undefined }
+
+export type ExampleCall = Pick<StillWorks, 'example' | 'way'> & { readonly namespaces: readonly string[] }
+
+export type TriedWay = Pick<WayFails, 'way' | 'keepsSource'> & {
+  readonly address: string
+  readonly isBalanced: boolean
+  /** The direction whose policies deny the call. */
+  readonly deniedAt: Direction | undefined
+}
+
+/** `pattern` is what policies see of the typed one. A `problem` says why no pattern has that. */
+export type ResolvedPattern = { readonly pattern: Pattern } | { readonly problem: string }
 
 export type ExceptedPattern = { readonly pattern: Pattern; readonly exceptions: readonly Pattern[] }
 

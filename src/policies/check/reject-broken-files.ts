@@ -1,4 +1,4 @@
-/** Refuses the files that cannot mean what they say: a line that no namespace reads, and lost decisions. */
+/** Refuses the files that cannot mean what they say: a line that no namespace reads, a namespace without DNS, and lost decisions. */
 
 import { matchesGlob } from '#base/glob'
 import { memoize } from '#base/memoize'
@@ -28,7 +28,11 @@ export function rejectBrokenFiles(workspace: Workspace, namespaces: readonly str
   if (problem !== undefined) throw badRequest(problem.message)
 }
 
-const problemsOf = memoize((workspace: Workspace) => [...misplacedLinesOf(workspace), ...lostGuaranteesOf(workspace)])
+const problemsOf = memoize((workspace: Workspace) => [
+  ...misplacedLinesOf(workspace),
+  ...unknownDnsOf(workspace),
+  ...lostGuaranteesOf(workspace),
+])
 
 /** A file governs only its namespaces, unless it has none. */
 function misplacedLinesOf(workspace: Workspace): readonly FileProblem[] {
@@ -64,6 +68,29 @@ function hasRow(file: StoredFile, { row, patterns, lines }: StoredRow): boolean 
       other.row.verb === row.verb &&
       (printRowSet(other.row) === printRowSet(row) ||
         [...other.patterns, ...other.lines].some(({ id }) => ids.has(id))),
+  )
+}
+
+function unknownDnsOf(workspace: Workspace): readonly FileProblem[] {
+  return ownFilesOf(storeOf(workspace)).flatMap((file) =>
+    namespacesWithUnknownDns(file).map((namespace) => ({
+      namespaces: [namespace],
+      message: [
+        `${accessPathOf(file.path)} does not say where cluster DNS is, so the pods of ${namespace} could resolve no name`,
+        'Run policy compile with --context or --from, or add a line such as:',
+        '  platform | kind=NetworkPolicy dns=kube-system/k8s-app=kube-dns',
+        `If these pods need no DNS, write: namespace ${namespace} | dns=none`,
+      ].join('\n'),
+    })),
+  )
+}
+
+/** Returns the namespaces whose line stands for a rule for cluster DNS that the file cannot give. */
+export function namespacesWithUnknownDns(file: StoredFile): readonly string[] {
+  const { platform, namespaces } = parseAccessOf(file).context
+  if (platform.dns !== undefined) return []
+  return [...namespaces.values()].flatMap(({ name, egress, lacksDns }) =>
+    egress === 'closed' && !lacksDns ? name : [],
   )
 }
 

@@ -15,7 +15,7 @@ export function settleConflicts(
   question: ExceptedPattern | undefined,
 ): Settled {
   const canDecide = found.length > 0 && objects && question && objects.knowsEnds(question.pattern)
-  const result = canDecide ? objects.reach(question) : 'unknown'
+  const result = canDecide ? objects.reach(question).kind : 'unknown'
   if (result === 'none') return { conflicts: [], doubts: [] }
   const certain = found.filter(({ isCertain }) => isCertain)
   if (certain.length > 0) return { conflicts: certain.map(({ conflict }) => conflict), doubts: [] }

@@ -3,6 +3,7 @@
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Pattern } from '#policies/patterns/pattern'
 import { printEnd, printPorts } from '#policies/patterns/pattern'
+import type { Workspace } from '#policies/store/workspace'
 
 export type FilesClaim =
   /** The lines, the decisions and the policies agree. Without `namespaces`, that is claimed for all. */
@@ -11,8 +12,17 @@ export type FilesClaim =
       readonly namespaces?: readonly string[] | undefined
       /** The stated lines whose rules the command has just written. */
       readonly added?: readonly Pattern[] | undefined
+      /** The denials that a person has just typed. */
+      readonly denied?: readonly Pattern[] | undefined
     }
-  | { readonly kind: 'allowed' | 'blocked'; readonly pattern: Pattern }
+  | {
+      readonly kind: 'allowed' | 'blocked'
+      readonly pattern: Pattern
+      /** The address that the user has typed for the server, if that was resolved to its pods. */
+      readonly address?: string | undefined
+      /** The files before the command. A line that it has deleted shows that its server and its port exist. */
+      readonly former: Workspace
+    }
 
 export type FilesVerdict = CheckResults & { readonly status: 'ready' | 'not-ready' | 'unknown' }
 
@@ -77,6 +87,9 @@ export type ConnectionConflict =
       readonly line?: string | undefined
     }
   | RuleAdmits
+  | WrongEnd
+  | StillWorks
+  | WayFails
   /** No policy isolates either end of a connection that a line denies. */
   | { readonly kind: 'ends-open'; readonly connection: TypedConnection }
   | {
@@ -100,15 +113,56 @@ export type RuleAdmits = {
   readonly isCertain: boolean
 }
 
+/** A line has the name, the address or the port of a Service, or a protocol that the server lacks on that port. */
+export type WrongEnd = {
+  readonly kind: 'wrong-end'
+  readonly verb: 'allow' | 'block'
+  readonly cause: 'service' | 'protocol'
+  readonly connection: TypedConnection
+  readonly meant: TypedConnection
+  readonly line?: string | undefined
+}
+
+/** The objects show a connection of a denial or of a guarantee that works, although no rule names its ends. */
+export type StillWorks = {
+  readonly kind: 'still-works'
+  readonly connection: TypedConnection
+  readonly example: TypedConnection
+  /** The load balancer, node port or host port that leads to the server. */
+  readonly way?: string | undefined
+}
+
+/** A node translates the call, so the policies of one direction do not see the ends that the line has. */
+export type WayFails = {
+  readonly kind: 'way-fails'
+  readonly connection: TypedConnection
+  readonly way: string
+  readonly direction: Direction
+  readonly isOutside: boolean
+  /** False if `externalTrafficPolicy: Local` would keep the address of a client outside the cluster. */
+  readonly keepsSource: boolean
+}
+
 /** The cluster's objects would settle each of these. */
 export type LineDoubt =
-  | { readonly kind: 'unchecked'; readonly subject: 'port' | 'mesh' | 'service'; readonly connection: TypedConnection }
+  | {
+      readonly kind: 'unchecked'
+      readonly subject: 'port' | 'address' | 'mesh' | 'service'
+      readonly connection: TypedConnection
+    }
   /** It is a conflict if the pods have labels that no file shows. */
   | { readonly kind: 'possible'; readonly conflict: ConnectionConflict }
 
 export type LineNote =
   /** A typed denial leaves a narrower line open. */
   | ({ readonly kind: 'spared' } & LineLeftOpen)
+  | WayFails
+  /** An imported line has only one half of its connection. */
+  | { readonly kind: 'half'; readonly conflict: ConnectionConflict }
+  /** The objects have no pod of an end. */
+  | { readonly kind: 'end-absent'; readonly end: string }
+  /** The server declares only these other ports. */
+  | { readonly kind: 'port-undeclared'; readonly server: string; readonly ports: readonly string[] }
   /** Other lines of a namespace disagree with its rules. */
   | { readonly kind: 'other-lines'; readonly namespace: string }
   /** The directory lacks the policies of one end. */

@@ -12,7 +12,7 @@ import type { PodOwner } from '#policies/record/pod-owners'
 export type TrialLimits = { readonly except: readonly string[]; readonly broken: readonly string[] }
 
 export function trialLimitsOf(
-  assessment: Pick<ClusterAssessment, 'decisions' | 'inventory' | 'later' | 'policyIndex'>,
+  assessment: Pick<ClusterAssessment, 'context' | 'decisions' | 'inventory' | 'later' | 'policyIndex'>,
   owner: PodOwner,
 ): TrialLimits {
   const except = new Set<string>()

@@ -230,7 +230,15 @@ function parsePorts(token: Token): PatternPorts {
   if (name !== undefined && (protocol === undefined || extra !== undefined))
     throw new Mistake(name, 'expected TCP, UDP or SCTP, once and after all ports', 'shop/* -> ops/statsd:8125,9125/UDP')
   if (list.text === '*') return { ranges: 'any', protocol }
-  return { ranges: joinRanges(split(list, ',').map(parsePortOrRange)), protocol: protocol ?? 'TCP' }
+  const parts = split(list, ',')
+  const repeated = parts.find(({ text }, at) => parts.findIndex((other) => other.text === text) < at)
+  if (repeated !== undefined && protocol !== undefined)
+    throw new Mistake(
+      repeated,
+      `${protocol} applies to every port, so write ${repeated.text} and ${repeated.text}/${protocol} in two lines`,
+      `shop/web -> shop/dns:${repeated.text}/${protocol}`,
+    )
+  return { ranges: joinRanges(parts.map(parsePortOrRange)), protocol: protocol ?? 'TCP' }
 }
 
 function parsePortOrRange(token: Token): PortRange {

@@ -21,6 +21,7 @@ import {
 import { isWithinPattern, labelSetsOf, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { rejectUnknownNames } from '#policies/reach/check-names'
 import { findExample } from '#policies/reach/find-example'
+import type { PopulationSources } from '#policies/reach/population'
 import { populationOf } from '#policies/reach/population'
 import { printOwner } from '#policies/record/pod-owners'
 import { labelAdvice, type PodInventory, selectionOf } from '#policies/record/select-pods'
@@ -99,7 +100,7 @@ function isPatternText(verb: ChoiceVerb, word: string): boolean {
   return looksLikePattern(word) && podsOfWord(verb, word) === undefined
 }
 
-function resolveException(assessment: Judging, guarantee: Pattern, pattern: Pattern): StatedPattern {
+function resolveException(assessment: PopulationSources, guarantee: Pattern, pattern: Pattern): StatedPattern {
   rejectUnknownNames(populationOf(assessment), pattern, '--except')
   if (isWithinPattern(assessment.inventory, guarantee, pattern))
     throw badRequest(

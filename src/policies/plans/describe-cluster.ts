@@ -12,6 +12,7 @@ import { targetOfView } from '#policies/assessment/target-of-view'
 import { ownersWithTitle } from '#policies/decisions/owners-by-title'
 import { isGone } from '#policies/needs/lifetime'
 import { platformOfRules } from '#policies/plans/upgrade/platform-of-rules'
+import { servedPortsOf } from '#policies/reach/service-ports'
 import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import { factsOfDns } from '#policies/store/platform'
@@ -25,7 +26,8 @@ export function workloadFinderOf(assessment: ClusterAssessment): WorkloadFinder 
     const present = named.filter((owner) => !isGone(assessment, owner))
     return (present.length > 0 ? present : named).flatMap((owner) => {
       const selector = selectorEndOf(assessment, owner)
-      return selector === undefined ? [] : { namespace, name, kind: owner.kind, selectors: [selector] }
+      const ports = servedPortsOf(assessment.inventory, owner)
+      return selector === undefined ? [] : { namespace, name, kind: owner.kind, selectors: [selector], ports }
     })
   }
 }

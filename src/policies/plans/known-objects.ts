@@ -1,24 +1,18 @@
-/** Answers the questions of the writer and of the check from an assessment. Neither of them can see that assessment. */
+/** Answers the questions of the writer from an assessment. The writer cannot see that assessment. */
 
-import { isGlob } from '#base/glob'
 import { memoize } from '#base/memoize'
-import { meshOf } from '#network/istio/enrollment'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { showsPlatform } from '#policies/assessment/cluster-platform'
 import { findAddedViolation } from '#policies/assessment/judge-guarantees'
 import { hasOwnPolicies, viewOf } from '#policies/assessment/namespace-view'
-import { cutsOfPattern } from '#policies/assessment/stated-cuts'
-import type { ObjectFacts } from '#policies/check/known-ends'
-import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
-import { podEndsOf } from '#policies/patterns/pattern'
-import { ownersOfEnd } from '#policies/patterns/pattern-scope'
+import { objectFactsOf } from '#policies/assessment/object-facts'
+import type { Pattern } from '#policies/patterns/pattern'
 import { problemOfEnd, problemOfServer } from '#policies/reach/check-names'
-import { findExample } from '#policies/reach/find-example'
 import { populationOf } from '#policies/reach/population'
+import { resolvePodAddresses } from '#policies/reach/resolve-service'
 import type { KnownCluster, KnownObjects } from '#policies/source/lines-setting'
 import type { Workspace } from '#policies/store/workspace'
 import { whyUnwritable } from './choose-patterns'
-import { addressesOfCluster, workloadFinderOf } from './describe-cluster'
+import { addressesOfCluster, platformLineOf, workloadFinderOf } from './describe-cluster'
 import { storeAccess } from './store-access'
 import { storedLinesOf } from './stored-lines'
 import { permitsOfPattern } from './write-pattern'
@@ -31,10 +25,13 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
   return memoize((workspace: Workspace): KnownCluster => {
     const assessment = assessmentOf(workspace)
     const { inventory } = assessment
+    const facts = objectFactsOf(assessment)
     const canWrite = (pattern: Pattern): boolean =>
-      knowsEnds(assessment, pattern) && whyUnwritable(assessment, pattern) === undefined
+      facts.knowsEnds(pattern) && whyUnwritable(assessment, pattern) === undefined
     return {
-      ...objectFactsOf(assessment),
+      ...facts,
+      resolvePodAddresses: (pattern) => resolvePodAddresses(inventory, pattern),
+      platformOf: (namespace) => platformLineOf(viewOf(assessment, namespace)),
       findWorkloads: workloadFinderOf(assessment),
       addresses: () => addressesOfCluster(assessment),
       problemOfEnd: (end) => (inventory.byKey.size === 0 ? undefined : problemOfEnd(populationOf(assessment), end)),
@@ -50,24 +47,4 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
       },
     }
   })
-}
-
-function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
-  return {
-    knowsEnds: (pattern) => knowsEnds(assessment, pattern),
-    cutsOf: (pattern) => cutsOfPattern(assessment, pattern),
-    reach: (connections) => findExample(populationOf(assessment), connections).kind,
-    hasMesh: () => meshOf(assessment.context.cluster) !== undefined,
-    showsPlatform: () => showsPlatform(assessment),
-  }
-}
-
-function knowsEnds({ inventory }: ClusterAssessment, pattern: Pattern): boolean {
-  const hasPods = (end: PodsEnd): boolean =>
-    end.kind === 'workload'
-      ? ownersOfEnd(inventory, end).length > 0
-      : isGlob(end.namespace)
-        ? inventory.byKey.size > 0
-        : inventory.byLabel.has(end.namespace)
-  return podEndsOf(pattern).every(hasPods)
 }

@@ -13,7 +13,7 @@ import { matchesAllExpressions } from '#objects/model/selector'
 import type { PodsEnd } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { labelsText, selectorOfLabels } from '#policies/record/required-labels'
-import { evaluateDirectionPorts } from './evaluate-pair'
+import { evaluateDirectionPorts } from './direction-ports'
 import { sideOf } from './grants'
 import { possiblePodsOf } from './next-replicas'
 import {

@@ -5,7 +5,7 @@ import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import { intersectPorts } from '#policies/patterns/port-sets'
-import { evaluateDirectionPorts } from './evaluate-pair'
+import { evaluateDirectionPorts } from './direction-ports'
 import { type Example, isUndecidedByMesh } from './find-possible'
 import type { Member, Population } from './population'
 

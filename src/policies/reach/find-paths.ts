@@ -16,6 +16,7 @@ import { possiblePeersOf } from './neighbors'
 import { membersUnderAnyName, podsWithAddresses } from './other-names'
 import type { PrivateEnd } from './outside-members'
 import { type Member, type Population, presentOwnersOf } from './population'
+import type { ForwardedPorts, Way } from './ways'
 
 /** `ports` has something allowed or unknown. */
 export type PathStep = {
@@ -24,6 +25,8 @@ export type PathStep = {
   readonly ports: ConnectionSet
   /** A pair of its endpoints that has unknown ports, with those ports. */
   readonly undecided?: Example | undefined
+  /** Set if only this way leads to the server. */
+  readonly way?: Way | undefined
   /** The first pair of its endpoints. */
   readonly ends: Readonly<Record<'source' | 'target', StepEnd>>
 }
@@ -180,9 +183,9 @@ function stepsOf({ population, pattern }: Walk, from: Stop, to: Stop, { isFirst,
   const steps = (isWorkload(from) && isWorkload(to) ? evaluated : withRangeNames(evaluated))
     .filter(({ ports }) => ports.allowed.size + ports.unknown.size > 0)
     .map(({ client, server, ports }): PathStep => {
-      const undecided = ports.unknown.size === 0 ? undefined : { client, server, ports: ports.unknown }
+      const undecided = ports.unknown.size === 0 || ports.way ? undefined : { client, server, ports: ports.unknown }
       const ends = { source: endAt(from, client), target: endAt(to, server) }
-      return { from: client.title, to: server.title, ports, undecided, ends }
+      return { from: client.title, to: server.title, ports, undecided, ends, way: ports.way }
     })
   if (steps.length < 2) return steps
   const joined = [...groupBy(steps, (step) => `${step.from} ${step.to}`).values()].map((same) => same.reduce(joinSteps))
@@ -196,7 +199,7 @@ function endAt(stop: Stop, member: Member): StepEnd {
   return { member, owner: isWorkload(stop) ? stop : undefined }
 }
 
-type EvaluatedPair = { readonly client: Member; readonly server: Member; readonly ports: ConnectionSet }
+type EvaluatedPair = { readonly client: Member; readonly server: Member; readonly ports: ForwardedPorts }
 
 /** Gives each address the name of its range, and leaves out those that a wider range stands for. */
 function withRangeNames(pairs: readonly EvaluatedPair[]): readonly EvaluatedPair[] {

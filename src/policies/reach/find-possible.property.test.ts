@@ -77,9 +77,10 @@ function populationOfWorld({ sketch, tiers }: NaiveWorld, variant: Variant): Pop
   }))
   const cluster = buildCluster(objects).value
   const semantics = variant === 'Cilium' ? 'cilium' : variant === 'Calico' ? 'calico' : undefined
-  const { policyIndex } = preparedPoliciesOf(createContext({ cluster }, { semantics }))
+  const context = createContext({ cluster }, { semantics })
+  const { policyIndex } = preparedPoliciesOf(context)
   const inventory = buildLastingInventory(createFlowCollector(directoryOfCluster(cluster)))
-  return populationOf({ policyIndex, inventory })
+  return populationOf({ context, policyIndex, inventory })
 }
 
 function naiveEndOf({ of, endpoint }: Member, name: string): NaiveEnd {

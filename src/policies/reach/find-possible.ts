@@ -26,14 +26,22 @@ import {
   withPod,
 } from './candidate-pods'
 import { earlierRanges, earlierSelectorsToAvoid, withoutEarlierPorts } from './earlier-access'
+import { exposedPairsOf } from './exposed-pairs'
 import { type DirectionGrants, type Grant, openGrant, requirementsIn, type SelectorsToAvoid, sideOf } from './grants'
 import { waypointsIn, wirePortsBetween, withTunnelPorts } from './mesh-access'
 import { membersUnderAnyName, sitesWithAddresses, unresolvedMembers } from './other-names'
 import { type Requirements, requirementsOfSelector } from './pod-requirements'
 import type { Member, Population } from './population'
 import { portsOfQuestion, type ReachQuestion } from './question'
+import type { Way } from './ways'
 
-export type Example = { readonly client: Member; readonly server: Member; readonly ports: PortRanges }
+/** `way` is set if only a node's translation lets it through. */
+export type Example = {
+  readonly client: Member
+  readonly server: Member
+  readonly ports: PortRanges
+  readonly way?: Way | undefined
+}
 
 /** Why the search cannot rule out a connection. */
 export type Doubt =
@@ -45,6 +53,7 @@ export type Doubt =
   | 'rule-for-unknown-name'
   | 'service-address'
   | 'mesh'
+  | 'forwarded'
 
 export type Possibility =
   | { readonly kind: 'allowed'; readonly example: Example }
@@ -75,6 +84,8 @@ function* possibilitiesOf(search: Search): Generator<Possibility> {
   for (const found of candidatesBetween(onWire, clients, servers))
     yield found.kind === 'pair' ? judgePair(search.population, search, found.client, found.server) : found
   for (const waypoint of waypointsIn(search.population)) yield* throughWaypoint(onWire, waypoint, clients, servers)
+  for (const pair of exposedPairsOf(search.population, search.pattern))
+    yield judgePair(search.population, search, ...pair)
 }
 
 /** Two pods that a pair of grants may connect, or the reason why such pods cannot be listed. */
@@ -110,9 +121,10 @@ export function judgePair(
 ): Possibility {
   const ports = portsOfQuestion(population, question, client, server)
   const { allowed: certain, unknown: possible } = withoutEarlierPorts(question, client, server, ports)
-  if (certain.size > 0) return { kind: 'allowed', example: { client, server, ports: certain } }
+  if (certain.size > 0) return { kind: 'allowed', example: { client, server, ports: certain, way: ports.way } }
   if (possible.size === 0) return { kind: 'none' }
-  const example = { client, server, ports: possible }
+  const example = { client, server, ports: possible, way: ports.way }
+  if (ports.way !== undefined) return { kind: 'unknown', doubt: 'forwarded', example }
   return { kind: 'unknown', doubt: isUndecidedByMesh(population, example) ? 'mesh' : 'undecided-rule', example }
 }
 

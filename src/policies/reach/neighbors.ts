@@ -7,13 +7,17 @@ import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-ru
 import type { Direction, PeerMatch } from '#network/policy/rules/policy-rule'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { podInUnknownNamespace } from './candidate-pods'
-import { evaluateDirectionPorts } from './evaluate-pair'
+import { evaluateDirectionPorts } from './direction-ports'
 import { waypointsIn } from './mesh-access'
 import { demandOf, nameTrait } from './pod-requirements'
 import { type Member, type Population, presentOwnersOf } from './population'
+import { exposedOwnersOf } from './ways'
 
 /** Returns every workload that this direction of the owner's pods allows, also through a waypoint, and possibly more. */
 export function possiblePeersOf(population: Population, direction: Direction, owner: PodOwner): readonly PodOwner[] {
+  // No rule need name the ends of a call that a node forwards.
+  const exposed = exposedOwnersOf(population)
+  if (direction === 'ingress' && exposed.has(owner)) return presentOwnersOf(population.inventory)
   const direct = population.podsOf(owner).map((pod) => peersOfPod(population, direction, pod))
   const relays = waypointsIn(population).filter(
     ({ owner: relay }) => !relay || direct.some((peers) => peers?.includes(relay)),
@@ -21,7 +25,7 @@ export function possiblePeersOf(population: Population, direction: Direction, ow
   const lists = [...direct, ...relays.map((relay) => peersOfPod(population, direction, relay))]
   return lists.includes(undefined)
     ? presentOwnersOf(population.inventory)
-    : [...new Set(lists.flatMap((one) => one ?? []))]
+    : [...new Set([...lists.flatMap((one) => one ?? []), ...(direction === 'egress' ? exposed : [])])]
 }
 
 /** Returns the workloads that a pod's rules name, or undefined if they can admit any workload. */

@@ -5,6 +5,7 @@ import { groupBy } from '#base/group-by'
 import { type Ip, ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { addressBitsOf, type Prefix, parsePrefixOrIp } from '#base/prefix'
+import type { Context } from '#diagnosis/context/context'
 import type { KnownPod } from '#flows/directory'
 import { type AuditEndpoint, podAuditEndpoint, resolvedPod, withoutStable } from '#network/policy/audit/flow-endpoints'
 import { findAddressSegment } from '#network/policy/evaluate/address-segments'
@@ -36,6 +37,8 @@ export type Member = {
 }
 
 export type Population = {
+  /** The cluster's objects, from which the datapath is computed. Its policies need not be those of `policyIndex`. */
+  readonly context: Context
   readonly policyIndex: PolicyIndex
   readonly inventory: PodInventory
   /** The namespaces that exist. */
@@ -55,7 +58,7 @@ export type Population = {
   readonly clusterNeeds: ClusterNeeds | undefined
 }
 
-export type PopulationSources = Pick<Population, 'policyIndex' | 'inventory'> &
+export type PopulationSources = Pick<Population, 'context' | 'policyIndex' | 'inventory'> &
   Partial<Pick<Ledger, 'replacementsOf'>> & {
     readonly clusterNeeds?: ClusterNeeds
     /** The objects after the deployment. */
@@ -112,6 +115,7 @@ function createPopulation(sources: PopulationSources): Population {
     isPartial ? namespacesOfPeers(policyIndex).filter((name) => !namespaces.has(name)) : [],
   )
   return {
+    context: sources.context,
     policyIndex,
     inventory,
     namespaces,

@@ -1,12 +1,12 @@
 /** What a search looks for: the connections of a pattern, without its exceptions. */
 
-import type { ConnectionSet } from '#network/policy/evaluate/connection-set'
 import type { Pattern } from '#policies/patterns/pattern'
 import { subtractPorts } from '#policies/patterns/port-sets'
 import { portsAtServer } from '#policies/patterns/server-ports'
 import { evaluatePair } from './evaluate-pair'
 import { includesMember } from './other-names'
 import type { Member, Population } from './population'
+import type { ForwardedPorts } from './ways'
 
 export type ReachQuestion = {
   readonly pattern: Pattern
@@ -21,8 +21,8 @@ export function portsOfQuestion(
   { pattern, exceptions }: ReachQuestion,
   client: Member,
   server: Member,
-): ConnectionSet {
-  const { allowed, unknown } = evaluatePair(
+): ForwardedPorts {
+  const { allowed, unknown, way } = evaluatePair(
     population,
     client,
     server,
@@ -32,5 +32,5 @@ export function portsOfQuestion(
   const excepted = exceptions
     .filter((one) => includesMember(population, one.client, client) && includesMember(population, one.server, server))
     .map((one) => portsAtServer(population, one, server.endpoint))
-  return { allowed: excepted.reduce(subtractPorts, allowed), unknown: excepted.reduce(subtractPorts, unknown) }
+  return { allowed: excepted.reduce(subtractPorts, allowed), unknown: excepted.reduce(subtractPorts, unknown), way }
 }

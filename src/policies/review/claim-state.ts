@@ -20,7 +20,6 @@ import type { Member } from '#policies/reach/population'
 import type { Judging } from '#policies/standing/judging'
 import type { Decision } from '#policies/store/decisions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
-import { forwardedCallsOf } from './forwarded-clients'
 
 export type ClaimState = {
   /**
@@ -35,8 +34,6 @@ export type ClaimState = {
 }
 
 export type GuaranteeState = ClaimState & {
-  /** The Service through which the clients of a guarantee can arrive with the admitted address of a node. */
-  readonly forwardedBy?: string
   /** Set if a setting of the platform lets such connections pass every policy. `enforcement` names the setting. */
   readonly isBypassed?: true
 }
@@ -58,25 +55,13 @@ export function stateOfGuarantee(assessment: ClusterAssessment, guarantee: State
   const claim = stateOfClaim(assessment, ({ policyIndex }) => {
     const verdict = judgeGuarantee(assessment, guarantee, [['applied', policyIndex]])
     if (verdict.kind !== 'violated') return verdict.kind === 'holds' ? 'denied' : 'unknown'
+    if (verdict.example.way !== undefined) return 'admitted'
     return violatedItem(guarantee, verdict, assessment).situation.appliedRules.length > 0 ? 'admitted' : 'open'
   })
   if (claim.enforcement === undefined || claim.enforcement.answer === 'no') return claim
   const bypass = findBypass(assessment.today.policyIndex.cluster, guarantee.pattern)
   if (bypass !== undefined) return { state: 'applied', isBypassed: true, enforcement: bypass }
-  if (claim.state !== 'enforced') return claim
-  const forwarded = forwardedCallsOf(assessment, guarantee.pattern.client).find(({ need }) =>
-    isForbiddenBy(assessment, guarantee, need),
-  )
-  if (forwarded === undefined) return claim
-  return {
-    state: 'applied',
-    forwardedBy: forwarded.service,
-    enforcement: {
-      answer: 'unknown',
-      reason: 'the policies admit the nodes, and cannot see for which client a node forwards a call',
-      fix: `set externalTrafficPolicy: Local in Service ${forwarded.service}`,
-    },
-  }
+  return claim
 }
 
 export function breachesOfGuarantee(assessment: ClusterAssessment, guarantee: StatedPattern): readonly Breach[] {

@@ -41,6 +41,7 @@ import type { Workspace } from '#policies/store/workspace'
 import { assumeDefaultDeny, type Closing } from './assume-default-deny'
 import { withDatedAcceptances } from './date-acceptances'
 import { refutedItems, rejectNewCounterexamples, withCounterexamples } from './final-items'
+import { withClusterDns } from './unchecked-dns-note'
 import { updateOpenLines } from './update-open-lines'
 
 export type ReviewOptions = TeamOptions & {
@@ -244,7 +245,8 @@ function decideListed(listed: Listed, judged: ReadonlySet<string>): Outcome {
       ? []
       : [...judged].map((namespace) => ({ namespace, line: `direction ${namespace} ${direction}` }))
   const { taken, settled, leftOut, ...decided } = applyDecisions(before, { ...setting, allow }, assess, notes)
-  const workspace = updateOpenLines(shown, assess(decided.workspace, judged), setting, taken)
+  const resolving = withClusterDns(assess(decided.workspace, judged), decided.paths.keys())
+  const workspace = updateOpenLines(shown, assess(resolving, judged), setting, taken)
   // The default deny of a template is written by hand.
   const isWritten = (namespace: string): boolean => viewOf(given, namespace).parsed.templated.length === 0
   const assumed = new Map([...closing.assumed].filter(([namespace]) => !isWritten(namespace)))

@@ -1,27 +1,47 @@
-/** Warns if a handwritten default deny may cut DNS, and the input lacks the DNS server with which the review would test that. */
+/** A handwritten default deny may cut DNS, while the input lacks the DNS server with which the review would test that. */
 
 import type { Finding } from '#base/finding'
 import { dnsPort } from '#flows/identify-peer'
-import { accessPort } from '#policies/access/access'
+import { accessPort, podsIn } from '#policies/access/access'
 import { accessOf } from '#policies/access/access-of'
 import { sharesPorts } from '#policies/access/overlap'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { hasDefaultDeny } from '#policies/assessment/namespace-view'
+import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { isClusterDns } from '#policies/needs/dns-needs'
+import { allowPermits } from '#policies/plans/change-lines'
+import { permitsForDns } from '#policies/plans/draft-permits'
+import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
+import { factsOfDns } from '#policies/store/platform'
+import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles } from '#policies/store/workspace'
 
 export function uncheckedDnsNote(view: Assessed): readonly Finding[] {
-  const { namespace, needs, workspace, input, judged } = view
-  const callers = needs.filter(({ source }) => source.owner?.namespace === namespace)
-  if (input.isApplied || !judged.has(namespace) || callers.length === 0 || callers.some(isClusterDns)) return []
-  if (!hasDefaultDeny(view, 'egress')) return []
-  const rules = accessOf(policiesInFiles(workspace, namespace)).filter(({ direction }) => direction === 'egress')
-  if (rules.length === 0 || rules.some(({ ports }) => sharesPorts(ports, [accessPort('UDP', dnsPort)]))) return []
+  if (!mayLackDns(view)) return []
   return [
     reviewFinding('review.dns-unchecked', {
-      message: `no egress rule of ${namespace} has port 53, so its pods may be unable to resolve names; neither the flows nor the objects show cluster DNS`,
-      hint: "add the cluster's objects with --context or --from, so that the review can write that rule",
+      message: `no egress rule of ${view.namespace} has port 53, so its pods may be unable to resolve names; neither the flows nor the objects show cluster DNS`,
+      hint: "add the cluster's objects with --context or --from, or make any decision, which writes that rule",
     }),
   ]
+}
+
+/** Gives these namespaces the rule for cluster DNS that a default deny of Portolan's would get from the same input. */
+export function withClusterDns(assessment: ClusterAssessment, namespaces: Iterable<string>): Workspace {
+  const permits = [...namespaces]
+    .map((namespace) => viewOf(assessment, namespace))
+    .filter((view) => mayLackDns(view) && compiledNamespaceOf(view.workspace, view.namespace)?.line.egress !== 'closed')
+    .flatMap((view) => permitsForDns(view, podsIn(view.namespace), factsOfDns(view.namespace)))
+  return permits.length === 0 ? assessment.workspace : allowPermits(assessment, permits).workspace
+}
+
+/** With `dns=none`, a person has chosen that. */
+function mayLackDns(view: Assessed): boolean {
+  const { namespace, needs, workspace, input, judged } = view
+  const callers = needs.filter(({ source }) => source.owner?.namespace === namespace)
+  if (input.isApplied || !judged.has(namespace) || callers.length === 0 || callers.some(isClusterDns)) return false
+  if (!hasDefaultDeny(view, 'egress') || compiledNamespaceOf(workspace, namespace)?.line.lacksDns) return false
+  const rules = accessOf(policiesInFiles(workspace, namespace)).filter(({ direction }) => direction === 'egress')
+  return rules.length > 0 && !rules.some(({ ports }) => sharesPorts(ports, [accessPort('UDP', dnsPort)]))
 }

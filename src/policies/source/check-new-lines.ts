@@ -3,12 +3,14 @@
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Access } from '#policies/access/access'
-import { accessIn } from '#policies/access/access'
+import { accessIn, peerSideOf, subjectSideOf } from '#policies/access/access'
 import { accessSides, deniesSet } from '#policies/access/access-line'
 import { containsEnd, isStrictlyWithin } from '#policies/access/beyond'
 import { sharesPorts } from '#policies/access/overlap'
 import { uncheckedOf } from '#policies/check/check-allowed'
 import { denialsOf, leaksOfDenial } from '#policies/check/check-denials'
+import type { ComparedNamespace } from '#policies/check/compare-source'
+import { isolates } from '#policies/check/find-leaks'
 import type { LineViolation } from '#policies/check/find-violations'
 import { findViolations } from '#policies/check/find-violations'
 import type { ConnectionConflict } from '#policies/check/verdict'
@@ -16,12 +18,13 @@ import type { CompiledRule } from '#policies/compile/compiled-rule'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { parseAccessOf } from '#policies/store/decision-store'
+import { deniesByDefault } from '#policies/store/lines/namespace-line'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
 import { contextOfStore, wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { storeOf } from '#policies/store/workspace'
+import { accessFileOf, storeOf } from '#policies/store/workspace'
 import { rejectUnwritable } from './define-words'
 import type { LinesSetting } from './lines-setting'
 import { knownClusterOf } from './lines-setting'
@@ -46,7 +49,24 @@ export function furtherPermitsOf(
   if (setting.objects === undefined && uncheckedOf(workspace, pattern).length === 0) return []
   const cluster = knownClusterOf(setting, workspace)
   for (const context of contexts) rejectUnwritable(context, pattern, place, cluster)
-  return cluster.permitsOf(stated, namespaces)
+  return cluster.permitsOf(stated, namespaces).filter((permit) => {
+    const file = accessFileOf(workspace, namespaceOfPermit(permit) ?? '')
+    const stored = file && parseAccessOf(file).rows.find(({ patterns }) => patterns.some(({ id }) => id === stated.id))
+    return [permit.direction, 'both', undefined].includes(stored?.row.fields.get('only')?.toLowerCase())
+  })
+}
+
+/** Throws if `only` gives a pod its first policy in a direction that is open, because that cuts off all of its other peers. */
+export function rejectIsolatingRules(workspace: Workspace, { line, comparison }: ComparedNamespace): void {
+  for (const rule of comparison.missing) {
+    const { direction } = rule
+    const stated = rule.permits.find(({ facts }) => facts.by === 'pattern')
+    if (stated === undefined || deniesByDefault(line, direction)) continue
+    if (!isolates(workspace, line.name, direction, rule[subjectSideOf(rule)]))
+      throw badRequest(
+        `${stated.facts.place}: the ${direction} of ${line.name} is open, so a rule there would cut off every other ${peerSideOf(rule)}; delete the field only`,
+      )
+  }
 }
 
 /**

@@ -19,34 +19,48 @@ import { editedSince } from '#policies/reconcile/edited-since'
 import { hasOwnDefaultDeny } from '#policies/reconcile/namespace-state'
 import { isPatternStated, knownDecisions } from '#policies/reconcile/settle-lines'
 import type { ReconcileTarget } from '#policies/reconcile/target'
+import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import { accessPathOf } from '#policies/store/decisions'
 import { printRemoval } from '#policies/store/decisions-text'
+import { patternsOfRow } from '#policies/store/lines/row'
 import { namespaceOfPermit, withFacts, withFurtherPermits } from '#policies/store/permits'
 import { connectionsOfTitle } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
+import { storeOf } from '#policies/store/workspace'
 import { withAcceptedRules } from '#policies/write/accepted-rules'
 import { refusalOfOverwrite } from '#policies/write/refuse-edits'
 import { rewriteNamespace } from '#policies/write/rewrite-namespace'
-import { conflictsOfGuarantees, furtherPermitsOf, rejectContradictions, rejectOpenedDenials } from './check-new-lines'
+import {
+  conflictsOfGuarantees,
+  furtherPermitsOf,
+  rejectContradictions,
+  rejectIsolatingRules,
+  rejectOpenedDenials,
+} from './check-new-lines'
+import { completePlatforms } from './complete-platform'
 import { convertNamespaces, olderNamespacesAmong, rejectEarlierEdits } from './convert-files'
 import { defineWords, warningsOfWorkloads } from './define-words'
 import type { LinesOutcome, LineWarning } from './lines-report'
 import { emptyReport, reportOf, warningsOfWrite } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { verdictOf } from './lines-setting'
+import { resolveTypedLines } from './resolve-lines'
 import type { NamespaceWrite } from './write-lines'
 import { withCurrentCopies, writeLines } from './write-lines'
 
 /** It throws a `QueryError` for a bad line, and for a rule of which it cannot tell whether a person has added it. */
 export function compileSource(given: Workspace, setting: LinesSetting): LinesOutcome {
-  rejectBrokenFiles(given, [...given.keys()])
-  const older = olderNamespacesAmong(given, given.keys())
-  rejectEarlierEdits(given, older, setting)
-  const defined = defineWords(convertNamespaces(given, older, setting), ({ place }) => place, setting)
+  const completed = completePlatforms(given, setting)
+  rejectBrokenFiles(completed, [...completed.keys()])
+  const older = olderNamespacesAmong(completed, completed.keys())
+  rejectEarlierEdits(completed, older, setting)
+  const resolved = resolveTypedLines(convertNamespaces(completed, older, setting), setting)
+  const defined = defineWords(resolved.workspace, ({ place }) => place, setting)
   const { compared, patterns } = withPlatformRules(defined, compareSource(defined, setting.today), setting)
   for (const one of compared) rejectReopened(one)
   rejectHandEdits(defined, compared)
   for (const { lines, comparison } of compared) rejectContradictions(lines, comparison.missing)
+  for (const one of compared) rejectIsolatingRules(defined, one)
 
   const changed = compared.filter(isChanged)
   const written = writeLines(defined, changed.map(writeOf), ({ id }) => isPatternStated(defined, id))
@@ -58,14 +72,22 @@ export function compileSource(given: Workspace, setting: LinesSetting): LinesOut
   if (refused.length > 0)
     return { report: { ...emptyReport, status: 'not-ready', conflicts: refused }, edited: editedSince(given, given) }
   rejectOpenedDenials(defined, workspace)
-  const verdict = verdictOf(setting, workspace, { kind: 'directory', added: patterns })
+  const verdict = verdictOf(setting, workspace, { kind: 'directory', added: patterns, denied: typedDenialsOf(defined) })
   const warnings = [
+    ...resolved.warnings,
     ...warningsOfWorkloads(workspace, setting),
     ...inexpressibleWarnings(defined, compared),
     ...warningsOfWrite(given, workspace),
   ]
   const report = { ...reportOf(verdict, warnings), ...describeDifferences(defined, compared) }
   return { report, edited: editedSince(given, workspace) }
+}
+
+/** A command or a review gives a denial its date. */
+function typedDenialsOf(workspace: Workspace): readonly Pattern[] {
+  return ownFilesOf(storeOf(workspace))
+    .flatMap((file) => parseAccessOf(file).rows)
+    .flatMap(({ row }) => (row.verb === 'deny' && !row.fields.has('date') ? patternsOfRow(row) : []))
 }
 
 /** Adds the rules that the platform needs for the typed patterns, which it also returns. */

@@ -22,6 +22,8 @@ export type LineWarning =
   | LineNote
   | LabelsDiffer
   | { readonly kind: 'inexpressible'; readonly policy: string; readonly place: string }
+  /** A typed pattern had the name, the address or the port of a Service, or the address of a pod. */
+  | { readonly kind: 'resolved'; readonly typed: string; readonly meant: string }
   /** An allowed connection lies inside a wider denial, which stays. */
   | { readonly kind: 'inside-denial'; readonly denial: string }
   /** The write has printed these policies without the comments that a person had put in their `spec`. */

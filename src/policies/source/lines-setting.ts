@@ -26,6 +26,9 @@ export type KnownObjects = (workspace: Workspace) => KnownCluster
 export type KnownCluster = ObjectFacts & {
   readonly findWorkloads: WorkloadFinder
   readonly addresses: () => Pick<PlatformLine, 'nodes' | 'apiServers'>
+  readonly platformOf: (namespace: string) => PlatformLine
+  /** Returns the pattern with a workload in place of the address of each of its pods. */
+  readonly resolvePodAddresses: (pattern: Pattern) => Pattern
   /** Says why the objects lack a workload. It is undefined if they have no workloads at all. */
   readonly problemOfEnd: (end: PodsEnd) => string | undefined
   /** Says that a pattern has the name or the port of a Service, and not those of its pods. */

@@ -4,6 +4,7 @@ import { didYouMean } from '#base/closest-name'
 import { matchesGlob } from '#base/glob'
 import { badRequest } from '#diagnosis/context/query-error'
 import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
+import { addressOf } from '#policies/check/resolve-ends'
 import type { Pattern } from '#policies/patterns/pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -14,22 +15,27 @@ import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { isConverted, policiesInFiles, storeOf } from '#policies/store/workspace'
 import { allowLines } from './allow-lines'
+import { completePlatforms } from './complete-platform'
 import { convertNamespaces, olderNamespacesAmong } from './convert-files'
 import { warningsOfWorkloads } from './define-words'
 import type { LinesOutcome, LinesReport } from './lines-report'
 import { reportOf, warningsOfWrite } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { verdictOf } from './lines-setting'
+import { resolutionOf, resolveArguments } from './resolve-lines'
 import type { LinesChoice } from './type-row'
 import { withdrawLines } from './withdraw-lines'
 import { withCurrentCopies } from './write-lines'
 
 /** It throws a `QueryError` for a mistake, and for a connection that a guarantee may forbid. */
-export function setLines(given: Workspace, choice: LinesChoice, setting: LinesSetting): LinesOutcome {
-  const { verb, pattern } = choice
-  const ends = endNamespacesOf(given, pattern)
-  rejectBrokenFiles(given, ends)
-  const converted = convertNamespaces(given, namespacesToConvert(given, ends, choice), setting)
+export function setLines(given: Workspace, typed: LinesChoice, setting: LinesSetting): LinesOutcome {
+  const completed = completePlatforms(given, setting)
+  const { verb } = typed
+  const pattern = verb === 'none' ? typed.pattern : resolveArguments(completed, typed.pattern, setting)
+  const choice = { ...typed, pattern }
+  const ends = endNamespacesOf(completed, pattern)
+  rejectBrokenFiles(completed, ends)
+  const converted = convertNamespaces(completed, namespacesToConvert(completed, ends, choice), setting)
   const namespaces = ends.filter((namespace) => isConverted(converted, namespace))
   if (namespaces.length === 0) throw noNamespaceError(converted, pattern)
   const change =
@@ -37,8 +43,11 @@ export function setLines(given: Workspace, choice: LinesChoice, setting: LinesSe
       ? allowLines(converted, choice, namespaces, setting)
       : withdrawLines(converted, choice, namespaces, setting)
   const workspace = withCurrentCopies(change.workspace, namespaces)
-  const verdict = verdictOf(setting, workspace, { kind: verb === 'allow' ? 'allowed' : 'blocked', pattern })
+  const kind = verb === 'allow' ? 'allowed' : 'blocked'
+  const address = addressOf(typed.pattern.server)
+  const verdict = verdictOf(setting, workspace, { kind, pattern, address, former: converted })
   const warnings = [
+    ...resolutionOf(typed.pattern, pattern),
     ...change.warnings,
     ...warningsOfWorkloads(workspace, setting),
     ...warningsOfWrite(given, workspace),

@@ -25,11 +25,10 @@ import { parseConnection } from '#policies/store/parse-subject'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { joinLines } from '#policies/store/permits'
 import { contextOfStore, isWithinByNames } from '#policies/store/relate-ends'
-import { connectionsOfTitle, parseTitledEnd, titleOfPatternEnd, titleOfSide } from '#policies/store/titled-ends'
+import { connectionsOfTitle, parseTitledEnd, titleOfPatternEnd } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LinesSetting } from './lines-setting'
-import { knownClusterOf } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
 import { filesOfNamespaces, withRow, writeOfChange } from './type-row'
 import { convertedNamespaceOf, writeLines } from './write-lines'
@@ -50,7 +49,6 @@ export function withdrawLines(
   const denials = denialsIn(namespaces[0] ?? '')
   for (const namespace of namespaces)
     rejectDnsCut(convertedNamespaceOf(typed, namespace).target.platform, pattern, denials)
-  rejectServicePort(typed, pattern, denials, setting)
   const context = contextOfStore(storeOf(typed))
   const inside = knownDecisions(typed).patterns.filter(
     (stated) => stated.verb === 'allow' && isWithinByNames(context, stated.pattern, pattern),
@@ -192,23 +190,4 @@ function rejectDnsCut({ dns }: PlatformLine, pattern: Pattern, denials: readonly
     throw badRequest(
       `no file was changed, because ${printPattern(pattern)} includes cluster DNS, which every pod needs; name the other ports, or a narrower server`,
     )
-}
-
-/** A denial of a Service's port would leave the port of its pods open. The objects are read only if no line has that port. */
-function rejectServicePort(
-  workspace: Workspace,
-  pattern: Pattern,
-  denials: readonly AccessLine[],
-  setting: LinesSetting,
-): void {
-  if (pattern.server.kind !== 'workload' || pattern.ports === undefined || pattern.ports.ranges === 'any') return
-  const server = titleOfPatternEnd(pattern.server, 'server')
-  const isKnown = knownDecisions(workspace).access.lines.some(
-    (line) =>
-      line.verb !== 'deny' &&
-      titleOfSide(line, 'server') === server &&
-      denials.some(({ ports }) => sharesPorts(ports, line.ports)),
-  )
-  const problem = isKnown ? undefined : knownClusterOf(setting, workspace).problemOfServer(pattern)
-  if (problem !== undefined) throw badRequest(`${printPattern(pattern)}: ${problem}`)
 }

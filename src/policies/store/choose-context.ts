@@ -15,6 +15,7 @@ import type { PlatformLine } from './lines/platform-line'
 import { unknownPlatform } from './lines/platform-line'
 import type { LineContext } from './lines/resolve-word'
 import { rowOfPattern, workloadEndsOf } from './lines/row'
+import type { WorkloadLine, WorkloadTable } from './lines/workload-line'
 import type { StatedPattern } from './pattern-decisions'
 
 export function chooseContext(old: AccessFile, content: AccessContent, lines: readonly AccessLine[]): LineContext {
@@ -59,13 +60,31 @@ export function chooseContext(old: AccessFile, content: AccessContent, lines: re
         { ...line, lacksDns: line.egress === 'closed' && !hasDns(line, dns) },
       ]),
     ),
-    workloads: chooseWorkloads({
-      stored: old.context.workloads,
-      lines: [...lines, ...(content.disabled ?? [])],
-      named: rows.flatMap(workloadEndsOf),
-      findWorkloads: content.findWorkloads,
-    }),
+    workloads: withPorts(
+      old,
+      content,
+      chooseWorkloads({
+        stored: old.context.workloads,
+        lines: [...lines, ...(content.disabled ?? [])],
+        named: rows.flatMap(workloadEndsOf),
+        findWorkloads: content.findWorkloads,
+      }),
+    ),
   }
+}
+
+/** Only the file of a workload's own namespace has its ports, so that a new port changes one line. */
+function withPorts(
+  old: AccessFile,
+  { namespaces, findWorkloads }: AccessContent,
+  chosen: WorkloadTable,
+): WorkloadTable {
+  const portsOf = ({ namespace, name, kind }: WorkloadLine): WorkloadLine['ports'] => {
+    if (!namespaces.some((line) => line.name === namespace)) return undefined
+    const stored = old.context.workloads.get(`${namespace}/${name}`) ?? []
+    return [...findWorkloads(namespace, name), ...stored].find((one) => one.kind === kind && one.ports?.length)?.ports
+  }
+  return new Map([...chosen].map(([key, lines]) => [key, lines.map((line) => ({ ...line, ports: portsOf(line) }))]))
 }
 
 /** Returns the addresses that the rules of a stated line have for a keyword. */

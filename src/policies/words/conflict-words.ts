@@ -2,7 +2,15 @@
 
 import { joinWithLimit } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
-import type { ConnectionConflict, LabelsDiffer, LineConflict, LineDoubt, RulesDiffer } from '#policies/check/verdict'
+import type {
+  ConnectionConflict,
+  LabelsDiffer,
+  LineConflict,
+  LineDoubt,
+  RulesDiffer,
+  WayFails,
+  WrongEnd,
+} from '#policies/check/verdict'
 import { decisionsFile } from '#policies/store/decisions'
 
 export function wordConflict(conflict: LineConflict): readonly string[] {
@@ -51,6 +59,14 @@ function wordConnection(conflict: ConnectionConflict): string {
       return conflict.line === undefined
         ? `The ${conflict.direction} of ${conflict.namespace} denies ${title}.`
         : `The ${conflict.direction} of ${conflict.namespace} denies ${title}, which ${conflict.line} allows at the other end. If you are removing the connection, delete that line too.`
+    case 'wrong-end':
+      return wordWrongEnd(conflict)
+    case 'still-works':
+      return conflict.way === undefined
+        ? `${conflict.example.join(' → ')} is a part of ${title}, and the policies admit it.`
+        : `${title} must fail, but ${conflict.example.join(' can call ')} by ${conflict.way}. To close that way, ${forwardingFix}.`
+    case 'way-fails':
+      return wordFailingWay(conflict)
     case 'ends-open':
       return `No policy isolates the client's egress or the server's ingress of ${title}. Enforce default deny there with portolan policy review.`
     case 'rule-admits':
@@ -62,9 +78,34 @@ function wordConnection(conflict: ConnectionConflict): string {
   }
 }
 
+export const forwardingFix =
+  'delete the rule for the nodes, which forward every client, and set externalTrafficPolicy: Local in the Service'
+
+function wordWrongEnd({ verb, cause, connection, meant, line }: WrongEnd): string {
+  const effect = `The line${line === undefined ? '' : ` at ${line}`} ${verb === 'allow' ? 'opens' : 'blocks'} nothing`
+  return cause === 'service'
+    ? `${effect} for a call to the Service at ${connection[1]}, because policies see that call as ${meant.join(' → ')}.`
+    : `${effect}, because the server has the port of ${connection[1]} only as ${meant[1]}.`
+}
+
+export function wordFailingWay({ connection, way, direction, isOutside, keepsSource }: WayFails): string {
+  const hidden = direction === 'ingress' ? "the server's policies see a node" : "the client's policies see that address"
+  const repair = isOutside
+    ? `${keepsSource ? '' : 'Set externalTrafficPolicy: Local in the Service, which keeps the address of the client. '}A line for nodes would admit every client that they forward.`
+    : 'Call the Service by its name instead.'
+  return `${connection.join(' → ')} fails by ${way}, because ${hidden}. ${repair}`
+}
+
 export function wordDoubt(doubt: LineDoubt): readonly string[] {
-  const cause = doubt.kind === 'possible' ? wordConnection(doubt.conflict) : wordUnchecked(doubt)
-  return [cause, "To check that, add the cluster's objects with --from or --context."]
+  const settling = "To check that, add the cluster's objects with --from or --context."
+  if (doubt.kind === 'unchecked') return [wordUnchecked(doubt), settling]
+  const { conflict } = doubt
+  if (conflict.kind === 'still-works')
+    return [
+      `${conflict.example.join(' may be able to call ')} by ${conflict.way}, which depends on the datapath.`,
+      'To check that, add the objects of kube-proxy or of the network plugin with --from or --context.',
+    ]
+  return conflict.kind === 'wrong-end' ? [wordConnection(conflict)] : [wordConnection(conflict), settling]
 }
 
 function wordUnchecked({
@@ -73,6 +114,8 @@ function wordUnchecked({
 }: Extract<LineDoubt, { readonly kind: 'unchecked' }>): string {
   if (subject === 'port')
     return `The port of ${server} was not checked. It must be that of the pods, and not that of their Service.`
+  if (subject === 'address')
+    return `The address of ${server} was not checked. If it is that of a Service or of a pod, the line has no effect.`
   return subject === 'mesh'
     ? `The cluster has a service mesh, so ${server} may also need a rule for its tunnel port.`
     : `This network plugin needs the selector of the Service in front of ${server}, which may be another.`

@@ -41,6 +41,10 @@ export const doubtWords: Readonly<Record<Doubt | 'unread-input', DoubtWords>> = 
     fix: 'add the Namespaces and pods with --context or --from, or remove every rule between these two ends',
     fixWithoutFlags: 'start the review with the Namespaces and pods, or remove every rule between these two ends',
   },
+  forwarded: {
+    why: 'a node may forward this connection from a load balancer or a node port, and the input does not show its datapath',
+    fix: 'add the objects of kube-proxy or of the network plugin, or set externalTrafficPolicy: Local in the Service',
+  },
   'unread-input': {
     why: 'some policies or pods of the input were not read',
     fix: 'resolve the warnings about the input',

@@ -157,15 +157,15 @@ function withRestart(advice: string, { subjects, clusterFlags = '' }: RecordInco
 }
 
 export function wordForeignRecord({ source, podCount, examples }: RecordForeign): ReturnType<typeof wordLack> {
-  const pods = `${counted(podCount, 'running pod')}, such as ${examples.join(', ')}`
+  const pods = `${counted(podCount, source === 'flows' ? 'pod' : 'running pod')}, such as ${examples.join(', ')}`
   return {
     facts: [
-      { label: 'Why', text: `the cluster has none of its ${pods}` },
+      { label: 'Why', text: `the cluster has none of ${source === 'flows' ? 'their' : 'its'} ${pods}` },
       {
         ...fix(
           source === 'broker'
             ? "pass --broker without a URL and --context NAME, or the URL of this cluster's broker; with --from, export the objects again"
-            : 'pass the --context in which it was recorded, or record this cluster',
+            : `pass the --context in which ${source === 'flows' ? 'they were' : 'it was'} recorded, or record this cluster`,
         ),
         withoutFlags: 'start the review with the record and the objects of the same cluster',
       },

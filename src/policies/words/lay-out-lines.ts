@@ -2,12 +2,13 @@
 
 import { joinWithLimit } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
-import type { LineConflict, LineLeftOpen, TypedConnection } from '#policies/check/verdict'
+import type { LineConflict, LineLeftOpen, TypedConnection, WrongEnd } from '#policies/check/verdict'
+import { withPlainArrows } from '#policies/patterns/typed-text'
 import type { LinesReport, LineWarning } from '#policies/source/lines-report'
 import type { LinesSetting } from '#policies/source/lines-setting'
 import { decisionsFile } from '#policies/store/decisions'
 import { layOutEditedFiles } from './apply-words'
-import { wordConflict, wordDoubt, wordLabels } from './conflict-words'
+import { wordConflict, wordDoubt, wordFailingWay, wordLabels } from './conflict-words'
 import type { Block } from './layout'
 import { field } from './layout'
 import { counted } from './phrases'
@@ -27,6 +28,8 @@ export type LinesLayout = Pick<LinesSetting, 'commandOf'> & {
 
 const warningLabels: Partial<Record<LineWarning['kind'], string>> = {
   'inside-denial': 'Note',
+  'end-absent': 'Note',
+  resolved: 'Resolved',
   unchecked: 'Unchecked',
   possible: 'Unchecked',
 }
@@ -47,20 +50,21 @@ export function layOutLines(report: LinesReport, layout: LinesLayout): readonly 
     ),
     ...field(isCheck ? 'Outdated' : 'Wrote', layout.paths),
     ...report.conflicts.flatMap((conflict) => layOutConflict(conflict, layout)),
-    ...report.warnings.flatMap((warning) =>
-      field(warningLabels[warning.kind] ?? 'Warning', wordWarning(warning, layout)),
-    ),
+    ...report.warnings.flatMap((warning) => layOutWarning(warning, layout)),
     ...layOutNextStep(report, layout),
   ]
 }
 
 const tones = { ready: 'good', 'not-ready': 'bad', unknown: 'unsure' } as const
 
-function verdictOf({ status, conflicts }: LinesReport, { action, paths }: LinesLayout): Block {
+function verdictOf({ status, conflicts, warnings }: LinesReport, { action, paths }: LinesLayout): Block {
   const block = (verdict: string, text: string): Block => ({ kind: 'verdict', verdict, tone: tones[status], text })
   if (action.kind === 'allow' || action.kind === 'block') {
-    const title = action.connection.join(' → ')
+    const meant = warnings.find((warning) => warning.kind === 'resolved')?.meant
+    const title = meant === undefined ? action.connection.join(' → ') : withPlainArrows(meant)
     const already = paths.length === 0 ? ' already' : ''
+    if (status === 'ready' && warnings.some(({ kind }) => kind === 'end-absent'))
+      return block('STORED', `The ${action.kind === 'allow' ? 'line' : 'denial'} for ${title} matches no known pod.`)
     const blocks =
       action.kind === 'allow'
         ? {
@@ -94,6 +98,7 @@ function layOutConflict(conflict: LineConflict, { action, commandOf }: LinesLayo
     intro,
     commands: [commandOf(verb, conflict.connection)],
   })
+  if (conflict.kind === 'wrong-end') return [...cause, ...layOutMeant(conflict, commandOf)]
   if (action.kind === 'allow' || action.kind === 'block') return cause
   if (conflict.kind === 'end-denies')
     return [...cause, fix('Allow it at both ends:', 'allow'), fix('Or block it at both:', 'block', '')]
@@ -102,10 +107,34 @@ function layOutConflict(conflict: LineConflict, { action, commandOf }: LinesLayo
     : cause
 }
 
+function layOutMeant({ verb, meant }: WrongEnd, commandOf: LinesLayout['commandOf']): readonly Block[] {
+  return [{ kind: 'commands', label: 'Fix', intro: `To ${verb} that call:`, commands: [commandOf(verb, meant)] }]
+}
+
+function layOutWarning(warning: LineWarning, layout: LinesLayout): readonly Block[] {
+  const wrong = warning.kind === 'possible' && warning.conflict.kind === 'wrong-end' ? warning.conflict : undefined
+  return [
+    ...field(warningLabels[warning.kind] ?? 'Warning', wordWarning(warning, layout)),
+    ...(wrong === undefined ? [] : layOutMeant(wrong, layout.commandOf)),
+  ]
+}
+
 function wordWarning(warning: LineWarning, { compileCommand, lacksCodeOwner }: LinesLayout): readonly string[] {
   switch (warning.kind) {
     case 'labels-differ':
       return wordLabels(warning)
+    case 'resolved':
+      return [
+        `Policies see ${withPlainArrows(warning.typed)} as ${withPlainArrows(warning.meant)}, so the line has that.`,
+      ]
+    case 'way-fails':
+      return [wordFailingWay(warning)]
+    case 'half':
+      return wordConflict(warning.conflict)
+    case 'end-absent':
+      return [`The input has no pod of ${warning.end}. The line applies to any that appears.`]
+    case 'port-undeclared':
+      return [`${warning.server} does not declare that port. It has ${joinWithLimit(warning.ports, 8)}.`]
     case 'spared':
       return [wordSpared(warning)]
     case 'other-lines':

@@ -58,6 +58,7 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
     ...layOutDenials(summary.denials, maxLines),
     ...field('Open', wordOpenNamespaces(reports, limit)),
     ...field('Wide', firstLines(wordWideAccess(summary.wide, limit), maxLines)),
+    ...field('Left over', firstLines(wordLeftOver(reports), maxLines)),
     ...field('No match', firstLines([...new Set(unmatched)], maxLines)),
     ...field('Accepted', firstLines(wordAccepted(summary.accepted, 2), maxLines)),
     ...layOutPatternSummary(summary.patterns, maxLines, false),
@@ -71,6 +72,11 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
     ...layOutDenyApply(layout.apply?.denyPolicies),
     ...layOutTrials([...trials.values()], review.clusterFlags, layout.apply?.endRunningTrials),
   ]
+}
+
+function wordLeftOver(reports: readonly NamespaceReport[]): readonly string[] {
+  const dropped = reports.flatMap(({ leftOut }) => leftOut).filter(({ isDropped, isPruned }) => isDropped && !isPruned)
+  return [...new Set(dropped.map(({ policy }) => `${policy} is in no file, and is still applied`))]
 }
 
 function wordUnread(sources: readonly string[]): readonly string[] {

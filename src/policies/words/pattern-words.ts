@@ -11,6 +11,7 @@ import type { PatternDenied } from '#policies/items/codes/pattern-denied'
 import type { PatternUnmatched } from '#policies/items/codes/pattern-unmatched'
 import type { GuaranteeSummary, PatternSummary } from '#policies/review/pattern-summary'
 import type { Review } from '#policies/review/summarize-review'
+import { forwardingFix } from './conflict-words'
 import { doubtWords } from './doubt-words'
 import { wordOpenedPairs } from './group-words'
 import { type Block, type FactLine, field } from './layout'
@@ -21,8 +22,11 @@ type Words = { readonly facts: readonly FactLine[]; readonly accepting?: string 
 
 const line = (label: string, text: string): FactLine => ({ label, text })
 
-export function wordExample({ client, server, ports }: ExampleConnection): FactLine {
-  return line('Example', `${client} → ${server}, on ${ports === allConnectionsLabel ? 'every port' : ports}`)
+export function wordExample({ client, server, ports, way }: ExampleConnection): FactLine {
+  return line(
+    'Example',
+    `${client} → ${server}, on ${ports === allConnectionsLabel ? 'every port' : ports}${way ? `, by ${way}` : ''}`,
+  )
 }
 
 function wordPlaces(places: readonly string[], reason: string | null = null): FactLine {
@@ -74,6 +78,7 @@ export function wordViolation(violation: GuaranteeViolated): Words {
       ),
       ...appliedRules.slice(0, 3).map(({ policy, path }) => line('Rule', `${path} of the applied ${policy}`)),
       wordPlaces(places, reason),
+      ...(example.way === undefined ? [] : [line('Fix', forwardingFix)]),
       ...wordUnlistedNamespace(violation),
       ...violation.sameLabels.map((workloads) =>
         line('Fix', `no label tells ${workloads.join(' from ')}, so give one of them a label of its own`),
@@ -209,10 +214,8 @@ export function wordOpenNamespace({ namespaces, isSeries }: NamespaceOpen): Word
 
 const guaranteeStates = { violated: 'is violated', unknown: 'cannot be tested' } as const
 
-function wordHolding({ state, enforcement, forwardedBy, isBypassed }: GuaranteeSummary, isAssumed: boolean): string {
+function wordHolding({ state, enforcement, isBypassed }: GuaranteeSummary, isAssumed: boolean): string {
   if (isAssumed) return 'holds for direct connections once the default deny is written'
-  if (forwardedBy !== undefined)
-    return `may be bypassed through the nodes, which forward the clients of Service ${forwardedBy}`
   if (isBypassed) return `can be bypassed, because ${enforcement?.reason}`
   if (state === 'enforced') return 'holds for direct connections'
   if (enforcement === undefined) return 'holds for direct connections in the files'

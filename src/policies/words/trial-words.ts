@@ -43,8 +43,7 @@ function layOutTrial(trial: TrialReport): Block {
   const start = `${subject ?? id}, ${until === null ? 'without a date' : `until ${dayOf(until)}`}:`
   const state = (text: string): Block => ({ kind: 'field', label: 'On trial', lines: [`${start} ${text}`] })
   if (dependents > 0) return state(`${counted(dependents, 'connection depends', 'connections depend')} on it.`)
-  if (!trial.isRecorded && subject !== null && !trial.isOverdue)
-    return state('this review has not seen all of its connections.')
+  if (!trial.isRecorded && subject !== null) return state('this review has not seen all of its connections.')
   const sentences = [
     awaited.length === 0
       ? 'no recorded connection depends on it.'

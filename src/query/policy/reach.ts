@@ -20,6 +20,7 @@ import { findBypass } from '#policies/reach/find-bypass'
 import { findPaths, findPathsBesidePods, isCertain, type Path, type PathStep } from '#policies/reach/find-paths'
 import { type Doubt, findPossible } from '#policies/reach/find-possible'
 import { type Population, populationOf } from '#policies/reach/population'
+import { printWay } from '#policies/reach/ways'
 import { createFlowCollector } from '#policies/record/gather-flows'
 import { buildLastingInventory } from '#policies/record/select-pods'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
@@ -29,6 +30,8 @@ export type ReachStep = {
   readonly from: string
   readonly to: string
   readonly ports: string
+  /** Set if no direct call works: the load balancer, node port or host port that leads to the server. */
+  readonly way?: string
   /** Set if some of the ports are unknown. */
   readonly undecidedRules?: readonly UndecidedRule[]
 }
@@ -58,7 +61,7 @@ export function queryReach(context: Context, pattern: Pattern, hops = 1): Report
   )
   const collector = createFlowCollector(directoryOfCluster(context.cluster))
   const inventory = buildLastingInventory(collector, 'networkpolicy', clusterOptionsOf(context).ciliumLabels)
-  const population = populationOf({ policyIndex, inventory: { ...inventory, mesh: meshOf(context.cluster) } })
+  const population = populationOf({ context, policyIndex, inventory: { ...inventory, mesh: meshOf(context.cluster) } })
   rejectUnknownNames(population, pattern, 'the pattern')
   const found = listPaths(findPaths(population, pattern, hops))
   const certain = found.filter(isCertain)
@@ -133,10 +136,11 @@ function describePaths(population: Population, paths: readonly PlainPath[]): Rea
   return paths
     .toSorted((a, b) => a.length - b.length || compareText(keyOf(a), keyOf(b)))
     .map((path) =>
-      path.map(({ from, to, ports, undecided }) => ({
+      path.map(({ from, to, ports, undecided, way }) => ({
         from,
         to,
         ports: printConnections(ports),
+        ...(way && { way: printWay(way) }),
         ...(undecided && ports.unknown.size > 0 && { undecidedRules: explainUndecided(population, undecided) }),
       })),
     )

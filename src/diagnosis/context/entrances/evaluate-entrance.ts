@@ -23,12 +23,7 @@ type Evaluated = { readonly ends: SeenEnds; readonly result: PolicyResult }
 /** The call is denied if it is for any entry node, or for any backend that is like `call.target`. */
 export function evaluateThroughEntrance(context: Context, call: Call, evaluate: Evaluate): PolicyResult {
   const all = seenEndsOf(context, { ...call, protocol: call.protocol as Protocol })
-  const evaluated = all
-    .filter(
-      (ends) =>
-        ends.kind === 'unknown' || (ends.kind === 'delivered' && isAlike(context, ends.backend.endpoint, call.target)),
-    )
-    .map((ends) => ({ ends, result: evaluateEnds(call, ends, evaluate) }))
+  const evaluated = evaluateEachRoute(context, call, evaluate)
   const [first, second] = [...groupBy(evaluated, ({ ends }) => ends.datapath).values()].map((own) =>
     withMasqueradeDoubt(context, own, all),
   )
@@ -36,6 +31,16 @@ export function evaluateThroughEntrance(context: Context, call: Call, evaluate: 
   const sentence = `the policies see other addresses under kube-proxy than under Cilium when a client calls ${printEntrance(call.entrance)}, and the input shows neither`
   const worse = first.allowed === true ? second : first
   return withUnknown(worse, worse.egress.decision === 'allowed' ? 'ingress' : 'egress', sentence)
+}
+
+/** Returns one result for each datapath, entry node and backend that is like `call.target`. */
+export function evaluateEachRoute(context: Context, call: Call, evaluate: Evaluate): readonly Evaluated[] {
+  return seenEndsOf(context, { ...call, protocol: call.protocol as Protocol })
+    .filter(
+      (ends) =>
+        ends.kind === 'unknown' || (ends.kind === 'delivered' && isAlike(context, ends.backend.endpoint, call.target)),
+    )
+    .map((ends) => ({ ends, result: evaluateEnds(call, ends, evaluate) }))
 }
 
 /** The result is unknown if it differs with and without masquerading, which the input does not show. */
@@ -97,7 +102,7 @@ function evaluateEnds(call: Call, ends: SeenEnds, evaluate: Evaluate): PolicyRes
     return withUnknown(checked, 'ingress', ends.reason)
   }
   const arriving = evaluate({ ...plain, source: ends.source, target: backend.endpoint, port: backend.port })
-  const isSourceHidden = ends.source !== call.source
+  const isSourceHidden = ends.source !== call.source && !isSameEnd(ends.source, call.source)
   const hiddenSource = `a node replaces the source of a call to ${printEntrance(entrance)}, so the server’s policies see ${describeEndpoint(ends.source)} and not the client`
   const ingress = isSourceHidden ? withFact(arriving.ingress, hiddenSource, call) : arriving.ingress
   const notes = [

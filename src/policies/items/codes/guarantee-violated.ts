@@ -15,6 +15,7 @@ import { endOfOwner } from '#policies/decisions/pattern-of-need'
 import { rulesOfExample } from '#policies/items/example-rules'
 import { isPods, type Pattern, printPattern } from '#policies/patterns/pattern'
 import type { Example } from '#policies/reach/find-possible'
+import { printWay } from '#policies/reach/ways'
 import { hasPod, isStated, printGroup } from '#policies/record/pod-groups'
 import { selectionOf } from '#policies/record/select-pods'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
@@ -22,7 +23,13 @@ import type { Item } from '../item'
 import { distinct } from '../rule-parts'
 
 /** `ports` has the form of `policy matrix`. */
-export type ExampleConnection = { readonly client: string; readonly server: string; readonly ports: string }
+export type ExampleConnection = {
+  readonly client: string
+  readonly server: string
+  readonly ports: string
+  /** Set if no direct call works: the load balancer, node port or host port that leads to the server. */
+  readonly way?: string
+}
 
 export type GuaranteeViolated = {
   readonly kind: 'guarantee-violated'
@@ -53,7 +60,7 @@ export type GuaranteeViolated = {
 export function violatedItem(
   { id, text, pattern, reason, places }: StatedPattern,
   { state, policyIndex, example }: Extract<GuaranteeVerdict, { kind: 'violated' }>,
-  assessment: Pick<ClusterAssessment, 'inventory' | 'judged' | 'workspace'>,
+  assessment: Pick<ClusterAssessment, 'context' | 'inventory' | 'judged' | 'workspace'>,
 ): Item<GuaranteeViolated> {
   const { inventory, judged } = assessment
   const canStart = (name: string): boolean => inventory.byLabel.has(name) && !judged.has(name)
@@ -64,9 +71,10 @@ export function violatedItem(
   const population = populationInState({ ...assessment, policyIndex }, state)
   const { ends, mesh } = rulesOfExample(population, example)
   const parts = distinct(ends.flatMap((end) => end.parts))
-  const unisolated = ends.filter((end) => end.parts.length === 0)
+  const unisolated = example.way ? [] : ends.filter((end) => end.parts.length === 0)
   const appliedRules = parts.map(({ policy, path }) => ({ policy: printRef(policy.source.object), path }))
-  const blockable = state === 'files' && parts.length > 0 ? blockableOf(assessment, pattern, example) : undefined
+  const blockable =
+    state === 'files' && parts.length > 0 && !example.way ? blockableOf(assessment, pattern, example) : undefined
   const denied = deniedAccessOf(denyPoliciesOf(policyIndex.cluster).get(text) ?? [])
   const unlisted = findUnlistedNamespace(pattern, denied, example)
   return {
@@ -117,8 +125,13 @@ function findUnlistedNamespace(pattern: Pattern, denied: readonly Access[], exam
   })[0]
 }
 
-export function describeExample({ client, server, ports }: Example): ExampleConnection {
-  return { client: client.title, server: server.title, ports: printConnections({ allowed: ports, unknown: new Map() }) }
+export function describeExample({ client, server, ports, way }: Example): ExampleConnection {
+  return {
+    client: client.title,
+    server: server.title,
+    ports: printConnections({ allowed: ports, unknown: new Map() }),
+    ...(way && { way: printWay(way) }),
+  }
 }
 
 /**

@@ -57,7 +57,7 @@ export function removedEndItem({ id, verb, text, places }: StatedPattern, end: P
  * A guarantee for a missing workload cannot be tested, so it blocks READY. So does a line with a mistake.
  */
 export function unmatchedItems(
-  assessment: Pick<ClusterAssessment, 'inventory' | 'later' | 'policyIndex' | 'unlisted'>,
+  assessment: Pick<ClusterAssessment, 'context' | 'inventory' | 'later' | 'policyIndex' | 'unlisted'>,
   stated: StatedPattern,
 ): readonly Item<PatternUnmatched>[] {
   const { id, verb, text, pattern, places } = stated

@@ -11,6 +11,8 @@ import type { PatternEnd } from '#policies/patterns/pattern'
 import { parseFieldsOf, printWithFields, splitAtFields } from '#policies/store/line-fields'
 import type { EndWord } from './end-word'
 import { parseEndWord, wordOfPattern } from './end-word'
+import type { ServedPort } from './served-ports'
+import { parseServedPorts, printServedPorts } from './served-ports'
 
 export type WorkloadLine = {
   readonly namespace: string
@@ -19,6 +21,8 @@ export type WorkloadLine = {
   readonly selectors: readonly SelectedPods[]
   /** The stated group to which its pods belong. */
   readonly group?: AccessEnd | undefined
+  /** The ports of its pods and of its Services. Only the file of its own namespace has them. */
+  readonly ports?: readonly ServedPort[] | undefined
 }
 
 /** The workloads by `NAMESPACE/NAME`. Two of different kinds can share a name. */
@@ -39,14 +43,15 @@ export function parseWorkloadLine(
   if (pattern?.kind !== 'workload' || pattern.workloadKind !== undefined || isGlob(pattern.namespace))
     throw badRequest(`${place}: expected NAMESPACE/NAME after "workload"`)
   const { namespace, name } = pattern
-  const { values, remark } = parseFieldsOf(rest, ['group'], place)
-  const group = values.get('group')
+  const { values, remark } = parseFieldsOf(rest, ['group', 'ports'], place)
+  const [group, ports] = [values.get('group'), values.get('ports')]
   const line = {
     namespace,
     name,
     kind: kindOfAlias(kind.toLowerCase()) ?? kind,
     selectors: [parsePodsWord(`${namespace}/${labels}`, place)],
     group: group === undefined ? undefined : parsePodsWord(group, place),
+    ports: ports === undefined ? undefined : parseServedPorts(ports, place),
   }
   return { line, remark }
 }
@@ -57,10 +62,18 @@ export function parsePodsWord(text: string, place: string): SelectedPods {
   throw badRequest(`${place}: expected labels such as app=web, and found ${text}`)
 }
 
-export function printWorkloadLines({ namespace, name, kind, selectors, group }: WorkloadLine): readonly string[] {
-  return selectors.map((selector) =>
+export function printWorkloadLines({
+  namespace,
+  name,
+  kind,
+  selectors,
+  group,
+  ports = [],
+}: WorkloadLine): readonly string[] {
+  return selectors.map((selector, at) =>
     printWithFields(`workload ${namespace}/${name} ${kind} ${printLabelsOf(selector)}`, {
       group: group && printAccessEnd(group),
+      ports: at === 0 && ports.length > 0 && printServedPorts(ports),
     }),
   )
 }
@@ -82,6 +95,7 @@ export function indexWorkloads(lines: readonly WorkloadLine[]): WorkloadTable {
       ...new Map(same.flatMap(({ selectors }) => selectors).map((end) => [printAccessEnd(end), end])).values(),
     ],
     group: same.find(({ group }) => group !== undefined)?.group,
+    ports: same.flatMap(({ ports = [] }) => ports),
   }))
   return groupBy(joined, ({ namespace, name }) => `${namespace}/${name}`)
 }

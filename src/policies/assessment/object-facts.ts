@@ -1,0 +1,96 @@
+/** Answers the questions of the check from an assessment. The check cannot see that assessment. */
+
+import { isGlob } from '#base/glob'
+import { printIp } from '#base/ip'
+import { meshOf } from '#network/istio/enrollment'
+import type { ExampleCall, ObjectFacts, Reached, TriedWay } from '#policies/check/known-ends'
+import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
+import { podEndsOf } from '#policies/patterns/pattern'
+import { ownersOfEnd } from '#policies/patterns/pattern-scope'
+import { intersectPorts, portsOfPattern, singlePort } from '#policies/patterns/port-sets'
+import { exposedPairsOf } from '#policies/reach/exposed-pairs'
+import { findExample } from '#policies/reach/find-example'
+import type { Example, Possibility } from '#policies/reach/find-possible'
+import { judgePair } from '#policies/reach/find-possible'
+import type { Population } from '#policies/reach/population'
+import { populationOf } from '#policies/reach/population'
+import type { ReachQuestion } from '#policies/reach/question'
+import { resolveService } from '#policies/reach/resolve-service'
+import { servedPortsOf } from '#policies/reach/service-ports'
+import { findFailureOnWay, printWay, waysTo } from '#policies/reach/ways'
+import type { ClusterAssessment } from './assess-cluster'
+import { isRunningCluster, showsPlatform } from './cluster-platform'
+import { cutsOfPattern } from './stated-cuts'
+
+export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
+  const { inventory, context } = assessment
+  return {
+    knowsEnds: (pattern) => knowsEnds(assessment, pattern),
+    cutsOf: (pattern) => cutsOfPattern(assessment, pattern),
+    reach: (connections) => describePossibility(findExample(populationOf(assessment), connections)),
+    findForwardedCall: (connections) => findForwardedCall(populationOf(assessment), connections),
+    tryWays: (pattern) => tryWays(populationOf(assessment), pattern),
+    resolveService: (pattern) => resolveService(populationOf(assessment), pattern),
+    servedPortsOf(end) {
+      const owners = ownersOfEnd(inventory, end)
+      return owners.length === 0 ? undefined : owners.flatMap((owner) => servedPortsOf(inventory, owner))
+    },
+    namespaces: () => [...assessment.namespaces, ...context.cluster.namespaces.keys()],
+    services: () => [...inventory.index.servicesByName.keys()],
+    hasWorkloads: () => inventory.byKey.size > 0,
+    isRunning: () => isRunningCluster(assessment),
+    showsAddresses: () =>
+      isRunningCluster(assessment) || inventory.index.services.some(({ addresses }) => addresses.length > 0),
+    hasMesh: () => meshOf(context.cluster) !== undefined,
+    showsPlatform: () => showsPlatform(assessment),
+  }
+}
+
+function knowsEnds({ inventory }: ClusterAssessment, pattern: Pattern): boolean {
+  const hasPods = (end: PodsEnd): boolean =>
+    end.kind === 'workload'
+      ? ownersOfEnd(inventory, end).length > 0
+      : isGlob(end.namespace)
+        ? inventory.byKey.size > 0
+        : inventory.byLabel.has(end.namespace)
+  return podEndsOf(pattern).every(hasPods)
+}
+
+function describePossibility(found: Possibility): Reached {
+  if (found.kind === 'allowed') return { kind: 'allowed', example: describeCall(found.example) }
+  return found.kind === 'none' ? found : { kind: 'unknown', example: found.example && describeCall(found.example) }
+}
+
+function describeCall({ client, server, way }: Example): ExampleCall {
+  return {
+    example: [client.title, server.title],
+    way: way && printWay(way),
+    namespaces: [client, server].flatMap(({ of }) => of.namespace ?? []),
+  }
+}
+
+function findForwardedCall(population: Population, question: ReachQuestion): ExampleCall | undefined {
+  for (const [client, server] of exposedPairsOf(population, question.pattern)) {
+    const result = judgePair(population, question, client, server)
+    if (result.kind === 'allowed' && result.example.way !== undefined) return describeCall(result.example)
+  }
+  return undefined
+}
+
+/** The rules of a line treat all of its pairs alike, so the first one stands for them. */
+function tryWays(population: Population, pattern: Pattern): readonly TriedWay[] {
+  const [pair] = exposedPairsOf(population, pattern)
+  if (pair === undefined) return []
+  return waysTo(population, pair[1])
+    .filter(({ protocol, port }) => intersectPorts(portsOfPattern(pattern), singlePort(protocol, port)).size > 0)
+    .map((way) => {
+      const failure = findFailureOnWay(population, ...pair, way)
+      return {
+        way: printWay(way),
+        address: printIp(way.entrance.ip),
+        isBalanced: way.kind === 'load balancer',
+        keepsSource: way.service?.externalTrafficPolicy !== 'Cluster',
+        deniedAt: failure && (failure.egress.decision === 'denied' ? 'egress' : 'ingress'),
+      }
+    })
+}

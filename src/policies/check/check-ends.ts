@@ -1,0 +1,178 @@
+/** Tests that the server and the port of a line are what policies see. A line for anything else has no effect. */
+
+import { didYouMean } from '#base/closest-name'
+import { isGlob } from '#base/glob'
+import { classifyAddress } from '#flows/address'
+import type { AccessPort } from '#policies/access/access'
+import { accessPort, rangeEnds } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
+import { containsEnd, containsPorts, isSameEnd } from '#policies/access/beyond'
+import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
+import { podEndsOf, printEnd, printPattern } from '#policies/patterns/pattern'
+import { knownDecisions } from '#policies/reconcile/settle-lines'
+import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
+import { parseAccessOf } from '#policies/store/decision-store'
+import { isStatedRow, patternsOfRow } from '#policies/store/lines/row'
+import { printServedPort } from '#policies/store/lines/served-ports'
+import { workloadsAt } from '#policies/store/lines/workload-line'
+import { workloadsOfStore } from '#policies/store/relate-ends'
+import type { Workspace } from '#policies/store/workspace'
+import { storeOf } from '#policies/store/workspace'
+import { leaksOfPattern } from './check-denials'
+import type { CheckedFiles } from './known-ends'
+import { addressOf, isServiceWord, resolveServer, servedPortsAt, serviceOfName, singlePortsOf } from './resolve-ends'
+import type { CheckResults, LineDoubt, LineNote, WrongEnd } from './verdict'
+import { typedConnectionOf } from './verdict'
+
+/** Tests the stated lines and the denials in the files of these namespaces. */
+export function checkEndsOfLines(files: CheckedFiles, namespaces: readonly string[]): Partial<CheckResults> {
+  const stored = new Set(namespaces.flatMap((name) => compiledNamespaceOf(files.workspace, name)?.file ?? []))
+  const rows = [...stored].flatMap((file) => parseAccessOf(file).rows)
+  const found = rows
+    .filter(({ row }) => row.verb === 'deny' || isStatedRow(row))
+    .flatMap(({ row, place }) =>
+      patternsOfRow(row).flatMap((pattern) => {
+        const wrong = findWrongEnd(files, row.verb === 'deny' ? 'block' : 'allow', pattern)
+        // A review also stores the denial of a recorded attempt on such a port of the pod itself.
+        const isCertain = row.verb !== 'deny' || wrong?.meant[1].split(':')[0] !== printEnd(pattern.server)
+        return wrong === undefined ? [] : { conflict: { ...wrong, line: place }, isCertain }
+      }),
+    )
+  return {
+    conflicts: found.filter(({ isCertain }) => isCertain).map(({ conflict }) => conflict),
+    doubts: found.flatMap(({ conflict, isCertain }) => (isCertain ? [] : { kind: 'possible' as const, conflict })),
+  }
+}
+
+/** Returns nothing once another line does what this one was meant to do. */
+export function findWrongEnd(files: CheckedFiles, verb: WrongEnd['verb'], pattern: Pattern): WrongEnd | undefined {
+  const resolved = resolveServer(files, pattern)
+  const [cause, meant] =
+    resolved !== undefined && 'pattern' in resolved
+      ? (['service', resolved.pattern] as const)
+      : (['protocol', withServedProtocol(files, pattern)] as const)
+  if (meant === undefined) return undefined
+  const isOpen = leaksOfPattern(files.workspace, meant).some(({ isCertain }) => isCertain)
+  if (isOpen === (verb === 'allow')) return undefined
+  return { kind: 'wrong-end', verb, cause, connection: typedConnectionOf(pattern), meant: typedConnectionOf(meant) }
+}
+
+/** Returns the pattern with another protocol, if the server has its ports only for that one. */
+function withServedProtocol(files: CheckedFiles, pattern: Pattern): Pattern | undefined {
+  const { ports, server } = pattern
+  const numbers = singlePortsOf(ports)
+  if (ports === undefined || numbers.length !== ports.ranges.length || server.kind !== 'workload') return undefined
+  const served = servedPortsAt(files, server).filter(({ port }) => numbers.includes(port))
+  const protocol = (['TCP', 'UDP', 'SCTP'] as const).find((one) => served.some((own) => own.protocol === one))
+  const isServed = served.some((own) => own.protocol === ports.protocol)
+  return protocol === undefined || isServed ? undefined : { ...pattern, ports: { ...ports, protocol } }
+}
+
+/** True if the files alone show that the pods of the server have the ports of a pattern. */
+export function showsPorts(workspace: Workspace, { server, ports }: Pattern): boolean {
+  if (server.kind !== 'workload') return true
+  const known: readonly AccessPort[] = [
+    ...servedPortsAt({ workspace, objects: undefined }, server).map(({ protocol, port }) => accessPort(protocol, port)),
+    ...reviewedLinesTo(workspace, server).flatMap((line) => line.ports),
+  ]
+  // Nobody copies a range from a Service.
+  return containsPorts(
+    known,
+    singlePortsOf(ports).map((port) => accessPort(ports?.protocol ?? 'TCP', port)),
+  )
+}
+
+/** Returns the lines that a review has allowed to a workload. Their ports are those of recorded traffic. */
+export function reviewedLinesTo(workspace: Workspace, server: PatternEnd): readonly AccessLine[] {
+  const workloads = server.kind === 'workload' ? workloadsAt(workloadsOfStore(storeOf(workspace)), server) : []
+  const selectors = workloads.flatMap((one) => one.selectors)
+  return knownDecisions(workspace).access.lines.filter(
+    ({ verb, by, servers }) =>
+      verb !== 'deny' && by !== 'pattern' && servers.some((end) => selectors.some((own) => isSameEnd(own, end))),
+  )
+}
+
+/**
+ * Returns why a new denial may miss the call that it is meant for. That matters only while the client can reach such a server.
+ * `former` has the files before the command, with the lines that it has deleted.
+ */
+export function doubtsOfDenied(files: CheckedFiles, former: Workspace, pattern: Pattern): readonly LineDoubt[] {
+  const { workspace, objects } = files
+  const { server } = pattern
+  const doubt = (subject: 'port' | 'address', meant: PatternEnd): readonly LineDoubt[] =>
+    leaksOfPattern(workspace, { ...pattern, server: meant, ports: undefined }).length === 0
+      ? []
+      : [{ kind: 'unchecked', subject, connection: typedConnectionOf(pattern) }]
+  if (server.kind === 'workload') {
+    const isChecked =
+      objects?.knowsEnds({ ...pattern, client: server }) ||
+      servedPortsAt(files, server).length > 0 ||
+      showsPorts(former, pattern) ||
+      knownDecisions(former).patterns.some(({ verb, text }) => verb === 'allow' && text === printPattern(pattern))
+    return isChecked ? [] : doubt('port', server)
+  }
+  return mayBeOfCluster(files, former, server) ? doubt('address', { kind: 'labels', namespace: '*', labels: {} }) : []
+}
+
+/** True for a private address that no line has allowed, unless the objects have the addresses of the cluster. */
+export function mayBeOfCluster({ objects }: CheckedFiles, former: Workspace, end: PatternEnd): boolean {
+  const address = addressOf(end)
+  if (address === undefined || classifyAddress(address) !== 'private') return false
+  if (objects?.showsAddresses()) return false
+  const hasAddress = ({ verb, by, servers }: AccessLine): boolean =>
+    verb !== 'deny' &&
+    servers.some(
+      (server) =>
+        server.kind === 'range' &&
+        (by !== 'pattern' || addressOf({ kind: 'range', prefix: server.cidr }) === undefined) &&
+        rangeEnds([address]).some((own) => containsEnd(server, own)),
+    )
+  return !knownDecisions(former).access.lines.some(hasAddress)
+}
+
+/** Returns the mistake of a server that can only be a Service, which the input lacks. */
+export function problemOfName({ workspace, objects }: CheckedFiles, { server }: Pattern): string | undefined {
+  const service =
+    server.kind === 'name' ? serviceOfName(server.name) : server.kind === 'workload' && isServiceWord(server) && server
+  if (!service) return undefined
+  const key = `${service.namespace}/${service.name}`
+  const workloads = workloadsOfStore(storeOf(workspace))
+  const isRead = objects?.isRunning() === true
+  // A namespace can have the name of a top-level domain.
+  if (server.kind === 'name' && (isRead || !workloads.has(key))) return undefined
+  if (isRead) return `there is no Service ${key}${didYouMean(key, objects.services()) ?? ''}`
+  const instead = workloads.has(key) ? key : 'its workload'
+  return `${printEnd(server)} names the Service ${key}, and policies see its pods; write ${instead}, or add the cluster's objects with --from or --context`
+}
+
+/** Returns a note for each end of which the objects have no pod. Manifests can lack pods that an allowed call has. */
+export function absentEndsOf({ objects }: CheckedFiles, verb: WrongEnd['verb'], pattern: Pattern): readonly LineNote[] {
+  if (objects === undefined || !(verb === 'block' ? objects.hasWorkloads() : objects.isRunning())) return []
+  return podEndsOf(pattern)
+    .filter((end) => objects.servedPortsOf(end) === undefined)
+    .map((end) => ({ kind: 'end-absent', end: printEnd(end) }))
+}
+
+/** Returns a note if the server declares ports, and none of them is in the pattern. A pod can listen on others. */
+export function undeclaredPortsOf(files: CheckedFiles, pattern: Pattern): readonly LineNote[] {
+  const served = pattern.server.kind === 'workload' ? servedPortsAt(files, pattern.server) : []
+  const numbers = singlePortsOf(pattern.ports)
+  if (served.length === 0 || numbers.length === 0 || served.some(({ port }) => numbers.includes(port))) return []
+  if (showsPorts(files.workspace, pattern)) return []
+  return [
+    { kind: 'port-undeclared', server: printEnd(pattern.server), ports: [...new Set(served.map(printServedPort))] },
+  ]
+}
+
+/** Returns the mistake of a namespace that the input lacks, and that is nearly one which it has. */
+export function problemOfNamespace({ workspace, objects }: CheckedFiles, pattern: Pattern): string | undefined {
+  const known = new Set([
+    ...workspace.keys(),
+    ...[...workloadsOfStore(storeOf(workspace)).values()].flat().map(({ namespace }) => namespace),
+    ...(objects?.namespaces() ?? []),
+  ])
+  return podEndsOf(pattern).flatMap(({ namespace }) => {
+    const hint = isGlob(namespace) || known.has(namespace) ? undefined : didYouMean(namespace, known)
+    return hint === undefined ? [] : `the input has no namespace ${namespace}${hint}`
+  })[0]
+}

@@ -1,0 +1,76 @@
+/** Replaces the name, the address or the port of a Service with what policies see, in a command and in typed lines. */
+
+import { badRequest } from '#diagnosis/context/query-error'
+import { problemOfName, problemOfNamespace } from '#policies/check/check-ends'
+import type { CheckedFiles } from '#policies/check/known-ends'
+import { resolveServer } from '#policies/check/resolve-ends'
+import type { Pattern } from '#policies/patterns/pattern'
+import { printPattern } from '#policies/patterns/pattern'
+import type { StoredRow } from '#policies/store/access-file'
+import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { rowsOf } from '#policies/store/decisions-text'
+import { isStatedRow, patternsOfRow, printRow, rowOfPattern } from '#policies/store/lines/row'
+import type { Workspace } from '#policies/store/workspace'
+import { storeOf, withStoredFiles } from '#policies/store/workspace'
+import type { LineWarning } from './lines-report'
+import type { LinesSetting } from './lines-setting'
+import { ObjectsNeeded } from './lines-setting'
+
+/** It throws a `QueryError` if no pattern has what the user means. */
+export function resolveArguments(workspace: Workspace, typed: Pattern, setting: LinesSetting): Pattern {
+  const files = checkedFilesOf(workspace, setting)
+  const ofPods = setting.objects?.(workspace).resolvePodAddresses(typed) ?? typed
+  const problem = problemOfNamespace(files, typed)
+  if (problem === undefined) return resolvePattern(files, ofPods, printPattern(typed))
+  return refuse(files, `${problem}\nIf it is a new one, type the line into the access file, and run policy compile.`)
+}
+
+/** Rewrites the lines that a person has typed. A denial with a date is that of a command or of a review, and stays. */
+export function resolveTypedLines(
+  workspace: Workspace,
+  setting: LinesSetting,
+): { readonly workspace: Workspace; readonly warnings: readonly LineWarning[] } {
+  const files = checkedFilesOf(workspace, setting)
+  const warnings: LineWarning[] = []
+  const rewrite = ({ row, place, remark }: StoredRow): readonly [number, readonly string[]][] => {
+    const isTyped = row.verb === 'deny' ? !row.fields.has('date') && !row.fields.has('id') : isStatedRow(row)
+    const typed = isTyped ? patternsOfRow(row) : []
+    if (typed.length !== row.clients.length * row.servers.length) return []
+    const pairs = typed.map((pattern) => [pattern, resolvePattern(files, pattern, place)] as const)
+    const changed = pairs.filter(([pattern, meant]) => pattern !== meant)
+    if (changed.length === 0) return []
+    warnings.push(...changed.flatMap(([pattern, meant]) => resolutionOf(pattern, meant)))
+    const texts = pairs.map(([, meant]) => `${printRow(rowOfPattern(row.verb, meant, row.fields))} ${remark}`.trim())
+    return [[Number(place.slice(place.lastIndexOf(':') + 1)), texts]]
+  }
+  const edited = ownFilesOf(storeOf(workspace)).flatMap((file) => {
+    const replaced = new Map(parseAccessOf(file).rows.flatMap(rewrite))
+    if (replaced.size === 0) return []
+    const newline = file.access?.includes('\r\n') ? '\r\n' : '\n'
+    const rows = rowsOf(file.access ?? '').flatMap(
+      (row, at) => replaced.get(at + 1)?.map((one) => one + newline) ?? row,
+    )
+    return { ...file, access: rows.join('') }
+  })
+  return { workspace: withStoredFiles(workspace, edited), warnings }
+}
+
+export function resolutionOf(typed: Pattern, meant: Pattern): readonly LineWarning[] {
+  return typed === meant ? [] : [{ kind: 'resolved', typed: printPattern(typed), meant: printPattern(meant) }]
+}
+
+function checkedFilesOf(workspace: Workspace, setting: LinesSetting): CheckedFiles {
+  return { workspace, objects: setting.objects?.(workspace) }
+}
+
+function resolvePattern(files: CheckedFiles, pattern: Pattern, place: string): Pattern {
+  const resolved = resolveServer(files, pattern)
+  if (resolved !== undefined && 'pattern' in resolved) return resolved.pattern
+  const problem = resolved?.problem ?? problemOfName(files, pattern)
+  return problem === undefined ? pattern : refuse(files, `${place}: ${problem}`)
+}
+
+/** The manifests of the repository can have what the files lack. */
+function refuse({ objects }: CheckedFiles, message: string): never {
+  throw objects === undefined ? new ObjectsNeeded(false) : badRequest(message)
+}
