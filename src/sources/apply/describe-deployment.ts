@@ -87,17 +87,15 @@ export function describeDeployment(
   const order = deployed.length === 0 ? 'any' : syncOrderOf(cluster, { before, after }, { namespace, leftOut })
   const route: DeploymentRoute = {
     namespace,
-    applied: isLeftToGit ? [] : applied,
-    upgrades: isLeftToGit
-      ? []
-      : byHand.flatMap((top) => (top.kind === 'chart' ? upgradeCommand(top, namespace, flags) : [])),
+    applied,
+    upgrades: byHand.flatMap((top) => (top.kind === 'chart' ? upgradeCommand(top, namespace, flags) : [])),
     deployed,
     isClosing,
     canCut: order !== 'any' || shiftedRules !== undefined,
     needsOwnCommand: view.scope.isOnly && namespacesOfDirectory(view, repository).includes(undefined),
   }
   return {
-    route,
+    route: isLeftToGit ? { ...route, applied: [], upgrades: [] } : route,
     deployment: {
       ...(charts.length > 0 && helmClosesEarly(own) && { closesEarly: true }),
       ...(shiftedRules && { shiftedRules }),
