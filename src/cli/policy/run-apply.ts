@@ -144,7 +144,12 @@ function layoutOf(directory: string, flags: ApplyCommandFlags, cluster: string):
     commandWith(added, namespaces = namespace) {
       // No command that repeats a trial may enforce in its place, unless its flag says so.
       const keepsTrial = !added.includes('trial') && (endTrial || added !== '--no-bridge')
-      const words = [applyCommand(directory, namespaces, { ...flags, exports: flags.from }), ...permits, keepsTrial ? ofTrial : '', added]
+      const words = [
+        applyCommand(directory, namespaces, { ...flags, exports: flags.from }),
+        ...permits,
+        keepsTrial ? ofTrial : '',
+        added,
+      ]
       return words.filter((word) => word !== '').join(' ')
     },
   }
