@@ -1,6 +1,7 @@
 /** Tests that the other end of each line admits its connection too. */
 
 import { groupBy } from '#base/group-by'
+import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import type { Permit } from '#policies/store/permits'
 import { conflictsOfEnds } from './compare-ends'
@@ -26,10 +27,11 @@ function settleEnd(
   const isKnown = pattern !== undefined && objects?.isRunning() === true && objects.knowsEnds(pattern)
   if (isKnown && objects.cutsOf(pattern).length === 0) return {}
   if (facts.by === 'adopted') return { notes: [{ kind: 'half', conflict }] }
-  // A review that has stored the line at that end, without a rule, has seen such a policy.
+  // A review has seen such a policy if a rule is accepted, and the line is stored at that end without its rule.
   const { permits = [], notes = [] } = compiledNamespaceOf(workspace, conflict.namespace)?.lines ?? {}
   const isSeen =
     facts.by !== 'pattern' &&
+    knownDecisions(workspace).all.some(({ verb, digest }) => verb === 'accept' && digest !== undefined) &&
     [...permits.map((permit) => permit.facts), ...notes].some(({ id, verb }) => id === facts.id && verb !== 'deny') &&
     !notes.some(({ id, verb }) => id === facts.id && verb === 'deny')
   return isSeen && !isKnown ? { doubts: [{ kind: 'possible', conflict }] } : { conflicts: [conflict] }
