@@ -28,7 +28,7 @@ export type AgentCoverage = {
   readonly lost: Readonly<Record<string, number>>
   readonly uncaptured?: readonly { namespace: string; name: string; reason: UncapturedReason }[]
   readonly repliesBypassHook?: boolean
-  /** Agents up to 0.12.0 read none, and do not report that. */
+  /** A status that was stored by 0.12.0 or earlier lacks it. */
   readonly openConnections?: OpenConnectionsState
   readonly interruptedSince?: Instant
   readonly lastOutage?: { readonly from: Instant; readonly until: Instant }

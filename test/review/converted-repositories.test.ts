@@ -144,8 +144,7 @@ describe('a repository with an added rule and a deleted rule', () => {
   })
 })
 
-// A broker of 0.12.0 ignores the whole copy if it cannot read one line, such as a denial with a list of ports or `*`.
-test('each form of denial is copied into the default deny as lines that 0.12.0 reads', async () => {
+test('each form of denial is copied into the default deny in the stored format of the copy', async () => {
   const shop = decisionsCase('ports')
   const flows = ['pool', 'visitors'].flatMap((name) => ['--flows', shop.path(`${name}.jsonl`)])
   const denials = [ids.rangeOfHot, ids.smallBlock, ids.publicClientsOfHot].flatMap((id) => ['--deny', id])

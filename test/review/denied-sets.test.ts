@@ -87,7 +87,7 @@ describe('the copy of the decisions', () => {
   ])('has the set of %s, and explain finds an unrecorded connection in it', async (record, id, title, call) => {
     const shop = decisionsCase(record)
     await shop.review('--allow', 'usual', '--deny', id)
-    // The broker of 0.12.0 ignores the whole copy if a denial has a list of ports or `*`.
+    // The format of the copy has no list of ports and no `*`.
     const copied = shop.read('policies/zz-shop.default-deny-ingress.networkpolicy.yaml').match(/^ +deny .*/gm)
     expect(copied.map((line) => line.trim())).toEqual([`deny ${id} ${title}`])
     const explain = () => shop.run('explain --from ./objects.yaml --from ./policies', ...call)

@@ -91,7 +91,7 @@ describe('a repository', () => {
   )
 })
 
-test('the JSON of applied policies keeps the items of 0.9.0 that need a record, with the status of the text', async () => {
+test('the JSON of applied policies keeps the items that need a record, with the status of the text', async () => {
   const { run } = repository(closed + policy('inside', 'podSelector: {}, ingress: [{from: [{podSelector: {}}]}]'))
   const review = (output: string) => run('policy', 'review', '-n', 'shop', '--from', './head', '-o', output)
   const [json, text] = [await review('json'), await review('text')]

@@ -154,7 +154,7 @@ function whyUnchanged({ outcome, unusedRemoval }: ClusterReview, given: readonly
   return `the files already allow ${settled.map(({ id }) => id).join(' and ')}; if the cluster blocks that, apply the files`
 }
 
-/** Returns what a write has changed besides its decisions. A release before 0.13.0 stops at the present format. */
+/** Returns what a write has changed besides its decisions. */
 function writeFindings(store: PolicyStore, { workspace, paths }: ClusterReview): readonly Finding[] {
   if (paths.size === 0) return []
   const given = new Map([...workspace.keys()].map((name) => [name, store.filesOf(name)]))

@@ -3,7 +3,7 @@
 import type { Decision } from './decisions'
 import { itemId } from './item-id'
 
-/** Remembers `--start all`. It is an acceptance, so that an older release can still read the file. */
+/** Remembers `--start all`. The decisions file stores it as an acceptance. */
 export const closedCluster: Decision = {
   verb: 'accept',
   id: itemId('open', '', 'start all'),

@@ -101,7 +101,7 @@ export function withPorts(set: StoredConnection, { from, to }: PortRange): Store
 
 /**
  * Returns the line by which the copy of the decisions tells the cluster that a denial spares a set.
- * It is an acceptance, so that the broker of an earlier release can still read the copy.
+ * The format of the copy stores it as an acceptance.
  */
 export function acceptanceOfSpared(set: DecidedConnection): Decision {
   const subject = titleOfDecision({ subject: set })
