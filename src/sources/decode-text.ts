@@ -2,8 +2,8 @@
 import { constants } from 'node:buffer'
 import { promisify } from 'node:util'
 import { gunzip, gunzipSync, constants as zlib } from 'node:zlib'
+import { decodeBytes, encodingOf } from '#base/decode-bytes'
 import { errorCodeOf, Failure, undefinedOnError } from '#base/failure'
-import { decodeBytes, encodingOf } from './decode-bytes'
 import { isGzip } from './peek-stream'
 
 /** V8's maximum string length, about 512 MB. */

@@ -14,11 +14,11 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
+import { decodeBytes, decodeEditable, encodingOf, notTextFailure } from '#base/decode-bytes'
 import { badArgument, errorCodeOf, errorMessageOf, Failure, undefinedOnError } from '#base/failure'
 import { deletedFile, isKustomization, mayHavePolicy } from '#policies/files/policy-manifest'
 import { isDecisionsFile, isReviewFile } from '#policies/store/decisions'
 import { basename, dirname, forbiddenCharacterIn, join, relative, resolveLinks } from '#system/paths'
-import { decodeBytes, decodeEditable, encodingOf, notTextFailure } from './decode-bytes'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
 import { makeDirectories } from './make-directories'

@@ -1,8 +1,9 @@
 /** Reads a large file, a pipe or standard input (`-`) in chunks, decompressing gzip. */
 
 import { createReadStream } from 'node:fs'
+import { notTextFailure } from '#base/decode-bytes'
 import { errorCodeOf, errorMessageOf, Failure } from '#base/failure'
-import { decodeStream, notTextFailure } from './decode-bytes'
+import { decodeStream } from './decode-stream'
 import { archiveFormatOf, decodeText, gzipFailure } from './decode-text'
 import { explainFileError } from './explain-file-error'
 import { peek, unpack } from './peek-stream'

@@ -110,6 +110,7 @@ test('markup and formulas in names stay text in the page and in exports', async 
   await link(page.getByRole('navigation'), 'Flows').click()
   await button(page, markup).waitFor()
   expect(await page.locator('img').count()).toBe(0)
+  await button(page, 'Flow records').click()
   expect(String(await downloaded(page, 'CSV'))).toContain(",'=1+1,")
 })
 
@@ -125,6 +126,11 @@ test('a large map is shown as a matrix, and the flow list renders only visible r
   await cells.hover({ position })
   const client = await page.locator('.matrix .rows .name').nth(1).textContent()
   expect(await cells.locator('title').textContent()).toContain(`${client} → `)
+  const [name, corner] = [await page.locator('.matrix .columns .name').first().boundingBox(), await cells.boundingBox()]
+  expect(name.x).toBe(corner.x)
+  expect(await page.locator('.matrix .columns').evaluate((row) => getComputedStyle(row).columnGap)).toBe('normal')
+  expect(String(await downloaded(page, 'Export CSV')).match(/pod-\d+/g)).toHaveLength(700)
+  await button(page, /Copy link/).waitFor()
   await cells.click({ position })
   expect(new URL(page.url()).searchParams.get('select')).toContain(`/${client}>`)
   await link(page.getByRole('navigation'), 'Flows').click()
@@ -139,6 +145,21 @@ test('a large map is shown as a matrix, and the flow list renders only visible r
       .trim()
       .split('\n'),
   ).toHaveLength(701)
+})
+
+test('an export has what the screen shows', async () => {
+  await record('export', ['ledger', 'web', 'api'])
+  const { page } = await signIn('/?namespace=export&port=443')
+  await button(page, 'export/ledger, Pod').waitFor()
+  const svg = String(await downloaded(page, 'Export SVG'))
+  expect(svg).toMatch(/>Observed traffic from \S+ to \S+; [^<]*port is 443[^<]*<.*>Allowed</s)
+  await link(page.getByRole('navigation'), 'Flows').click()
+  await page.getByLabel('Search connections').fill('ledger')
+  await page.locator('[aria-rowcount="2"]').waitFor()
+  const [, ...rows] = String(await downloaded(page, 'CSV'))
+    .trim()
+    .split('\r\n')
+  expect(rows).toEqual([expect.stringMatching(/^export\/ledger,.*,443\/TCP,allowed,/)])
 })
 
 test('an invalid filter and missing cluster objects are explained', async () => {

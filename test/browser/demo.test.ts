@@ -276,6 +276,8 @@ test('audit mode reports a new flow that the draft would deny', async () => {
   await textOf(page.getByRole('region', { name: 'Audit mode' })).toContain('Another version of this policy')
   expect(await page.getByRole('region', { name: 'Audit mode' }).textContent()).not.toContain('would be denied')
   await button(page, 'Stop').click()
+  await textOf(page.getByRole('alert')).toContain('lose its results?')
+  await button(page, 'Yes').click()
   await button(page, 'Start in audit mode').waitFor()
 })
 

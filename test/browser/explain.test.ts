@@ -40,6 +40,26 @@ test('the header counts five problems, each is listed once, and its page names t
   expect(await seriousViolations(page)).toEqual([])
 })
 
+test('a pasted error takes neither the source nor the port of the earlier question', async () => {
+  const { page } = await open(`${demo.url}/path?source=analytics/report&target=shop/db&dport=5432`)
+  const fields = () => Promise.all(['Source', 'Port'].map((name) => page.getByLabel(name).first().inputValue()))
+  const box = page.getByLabel('Target or error text')
+  await box.fill('shop/catalog')
+  expect(await fields()).toEqual(['analytics/report', '5432'])
+  await box.fill('dial tcp 10.96.0.50:8080: i/o timeout')
+  expect(await fields()).toEqual(['', ''])
+})
+
+test('an opened manifest can be UTF-16, and an error beside it asks for the client', async () => {
+  const { page } = await open(`${demo.url}/path`)
+  const manifest = '\ufeffapiVersion: v1\nkind: Namespace\nmetadata: {name: shop}\n'
+  const file = { name: 'shop.yaml', mimeType: 'text/yaml', buffer: Buffer.from(manifest, 'utf16le') }
+  await page.locator('input[type=file]').setInputFiles(file)
+  await page.getByLabel('Target or error text').fill('dial tcp 10.96.0.50:8080: i/o timeout')
+  await button(page, 'Explain').click()
+  await textOf(page.getByRole('main')).toContain('Enter its client under Source')
+})
+
 test('Flows calls a connection intermittent as the map does, and its filter fits a phone', async () => {
   const { page } = await open(`${demo.url}/flows`)
   await textOf(page.getByRole('row', { name: /Partly refused/ })).toMatch(/^\s*Intermittent/)

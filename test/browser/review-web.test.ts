@@ -148,6 +148,7 @@ test('rows are sorted, searched and answered together, and one answer takes the 
   await page.keyboard.type(`${own}/postgres`)
   const found = await titles()
   expect(found).toEqual(ascending.toReversed().filter((title) => title.includes(`${own}/postgres`)))
+  await answer(page, new RegExp(`^Allow.*: all ${ascending.length} rows`)).waitFor()
   await rows(page).getByRole('checkbox').first().press('Space')
   await rows(page)
     .getByRole('checkbox')

@@ -5,7 +5,7 @@ import { compactLineOf } from '#flows/hubble/compact-line'
 import { describeCutLines } from '#objects/reports/log-reader'
 import type { Symptom } from '#objects/reports/symptom'
 import { createSymptomCounter } from '#objects/reports/symptom-counter'
-import { decodeStream } from '#sources/decode-bytes'
+import { decodeStream } from '#sources/decode-stream'
 import { unpack } from '#sources/peek-stream'
 import type { Io } from '../io'
 

@@ -48,7 +48,7 @@ export type InboxCard = {
   readonly marks: readonly Mark[]
   /** Its connections that work, and that nobody has decided. */
   readonly newTraffic: readonly NewTrafficRow[]
-  /** The servers of its calls, if `otherCalls` has the usual ones of the same client. */
+  /** The servers of its calls, if `otherCalls` has further ones of the same client. */
   readonly unexplainedServers: readonly string[]
   /** Empty for a question about one item. */
   readonly rows: readonly InboxRow[]

@@ -110,11 +110,12 @@ export function visibleGraph(map: NetworkMap, options: GraphOptions, incidents: 
   const groupsNeighbors =
     isScoped && !nodes.some((node) => isExternalServer(node) && isCenter(node, focus)) && neighbors.size > maxNeighbors
   const failingNamespaces = new Set(nodes.filter(({ id }) => failing.has(id)).map(({ namespace }) => namespace))
+  const named = groupsNeighbors && focus !== null ? fewNeighborsOf(focus, edges) : new Set<string>()
   const cardOf = (node: MapNode): string => {
     const { id, namespace } = node
     if (focus === externalCardId && isServer(node)) return domainCardId(node)
     if (namespace === null) return groupsExternal && isServer(node) ? externalCardId : id
-    if (!isLarge || namespace === inside || id === focus) return id
+    if (!isLarge || namespace === inside || id === focus || named.has(id)) return id
     return groupsNeighbors && !failingNamespaces.has(namespace) ? 'group:Other namespaces' : namespaceCardId(namespace)
   }
   const cardIds = new Map(nodes.map((node) => [node.id, cardOf(node)]))
@@ -156,6 +157,13 @@ export function visibleGraph(map: NetworkMap, options: GraphOptions, incidents: 
   )
   const graph = { cards: cards.sort((a, b) => natural.compare(a.id, b.id)), links: links.sort(byId), hubs, common: [] }
   return withoutCommonBadges(options.showsHubs || focus !== null ? graph : withGroupBadges(graph), inside)
+}
+
+/** Returns the callers of a card if they are few, and likewise its servers. A crowd on one side must not hide the other. */
+function fewNeighborsOf(id: string, edges: readonly MapEdge[]): ReadonlySet<string> {
+  const callers = new Set(edges.flatMap(({ from, to }) => (to === id ? from : [])))
+  const servers = new Set(edges.flatMap(({ from, to }) => (from === id ? to : [])))
+  return new Set([callers, servers].flatMap((side) => (side.size <= maxNeighbors ? [...side] : [])))
 }
 
 /** A badge that nearly every card has says nothing about any of them. */

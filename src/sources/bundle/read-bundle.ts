@@ -1,11 +1,11 @@
 /** Sorts the files of a directory or an archive into objects, logs and others. It knows no tool's layout. */
 
+import { decodeBytes } from '#base/decode-bytes'
 import { Failure } from '#base/failure'
 import { compareText } from '#base/text'
 import { recognizeText } from '#objects/manifests/text/recognize-text'
 import { basename } from '#system/paths'
 import { archiveIndexName } from '../collect-archive'
-import { decodeBytes } from '../decode-bytes'
 import { unpackedHead } from '../decode-text'
 import { isGzip, peek } from '../peek-stream'
 import type { ArchiveFile } from '../read-archive'

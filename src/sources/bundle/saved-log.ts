@@ -2,7 +2,7 @@
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib'
 import { parseLog } from '#objects/reports/log-reader'
-import { decodeStream } from '../decode-bytes'
+import { decodeStream } from '../decode-stream'
 import { isGzip, peek, unpack } from '../peek-stream'
 
 /** `path` is inside the bundle. With `isTail`, the log has older lines. `problem` says why its end was not read. */

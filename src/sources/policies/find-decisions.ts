@@ -1,6 +1,7 @@
 /** Finds the decisions files of a review: all that count, and the one in which a namespace stores new decisions. */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { decodeEditable } from '#base/decode-bytes'
 import { badArgument, undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
@@ -17,7 +18,6 @@ import { addDecisionLines, parseDecisions } from '#policies/store/decisions-text
 import { statementsOf } from '#policies/store/line-decisions'
 import { chooseDecisionsFile } from '#policies/store/locate-decisions'
 import { dirname, join, relative, resolve } from '#system/paths'
-import { decodeEditable } from '../decode-bytes'
 import { listDirectory } from '../list-directory'
 import { isDirectory } from '../optional-files'
 import { isExactFile } from '../path-spelling'

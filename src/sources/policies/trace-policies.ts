@@ -1,6 +1,7 @@
 /** Renders a repository, and traces each network policy to its file and to the kustomization that lists it. */
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { decodeBytes } from '#base/decode-bytes'
 import { undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
@@ -17,7 +18,6 @@ import {
 } from '#policies/files/policy-manifest'
 import { isRenderedAsWritten } from '#policies/files/rendering'
 import { dirname, join, relative } from '#system/paths'
-import { decodeBytes } from '../decode-bytes'
 import { isDirectory } from '../optional-files'
 import { isExactFile, pathIn } from '../path-spelling'
 import type { InstalledRelease, ReadOptions } from '../read-text'

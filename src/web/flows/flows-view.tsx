@@ -1,7 +1,8 @@
 /** The Flows view: connections by workload, or the recorded and live flows behind them. */
-import { useInfiniteQuery, useMutation } from '@tanstack/react-query'
+import { useInfiniteQuery, useMutation, useQueryClient } from '@tanstack/react-query'
 import { Download } from 'lucide-react'
 import { type ReactNode, useMemo, useState } from 'react'
+import { printMapNode } from '#query/map/traffic-text'
 import type { FlowRecord } from '#wire/flow-record'
 import { api, pageOf } from '../api/client'
 import { useServer } from '../api/use-server'
@@ -13,10 +14,11 @@ import { EmptyState, NoFlows, Notice, QueryResultView } from '../parts/states'
 import { Histogram, RangeSelect } from '../parts/time-range'
 import { type TimeRange, useUrl } from '../shell/use-url'
 import { AddressHistory } from './address-history'
+import { connectionsQuery, type Row, shownRowsOf } from './connection-rows'
 import { ConnectionList } from './connection-table'
 import { FlowDetails } from './flow-details'
 import { FlowTable } from './flow-table'
-import { printCsv } from './print-csv'
+import { printConnectionsCsv, printCsv } from './print-csv'
 import { flowKey, useLiveFlows } from './use-live-flows'
 
 const maxCsvRows = 100_000
@@ -25,10 +27,17 @@ export function FlowsView(): ReactNode {
   const { params, filters, range, update } = useUrl()
   const [isLive, setLive] = useState(true)
   const query = { ...filters, ...range }
-  const csv = useMutation({ mutationFn: () => downloadCsv(query) })
-  if (useServer().data?.hasFlows !== true) return <NoFlows />
   const [flow, address] = [params.get('flow'), params.get('address')]
   const view = params.get('view') === 'records' || flow !== null || address !== null ? 'records' : 'workloads'
+  const client = useQueryClient()
+  const csv = useMutation({
+    mutationFn: async () => {
+      if (view === 'records') return downloadCsv(query)
+      downloadConnections(shownRowsOf(await client.ensureQueryData(connectionsQuery(query)), params))
+      return { isPartial: false }
+    },
+  })
+  if (useServer().data?.hasFlows !== true) return <NoFlows />
   return (
     <>
       <div className="toolbar">
@@ -140,4 +149,9 @@ async function downloadCsv(query: TimeRange): Promise<{ readonly isPartial: bool
   }
   download('portolan-flows.csv', printCsv(flows))
   return { isPartial: cursor !== null }
+}
+
+function downloadConnections(rows: readonly Row[]): void {
+  const named = rows.map(({ from, to, edge }) => ({ source: printMapNode(from), destination: printMapNode(to), edge }))
+  download('portolan-connections.csv', printConnectionsCsv(named))
 }

@@ -1,5 +1,6 @@
-/** Flows as CSV that a spreadsheet opens without running formulas. */
+/** Flows and connections as CSV that a spreadsheet opens without running formulas. */
 import { printCsvCells } from '#base/csv'
+import type { MapEdge } from '#query/map/network-map'
 import type { FlowRecord } from '#wire/flow-record'
 import { endsOf, verdictOf } from './flow-ends'
 
@@ -30,4 +31,27 @@ export function printCsv(flows: readonly FlowRecord[]): string {
     ])
   })
   return [header, ...rows, ''].join('\r\n')
+}
+
+export type NamedConnection = { readonly source: string; readonly destination: string; readonly edge: MapEdge }
+
+const connectionHeader = 'source,destination,port,verdict,connections,failed,bytes,cause,policies,first_seen,last_seen'
+
+export function printConnectionsCsv(connections: readonly NamedConnection[]): string {
+  const rows = connections.map(({ source, destination, edge }) =>
+    printCsvCells([
+      source,
+      destination,
+      edge.port,
+      edge.verdict,
+      edge.connections,
+      edge.dropped,
+      edge.bytes,
+      edge.cause,
+      edge.policies?.join('; '),
+      edge.firstSeen,
+      edge.lastSeen,
+    ]),
+  )
+  return [connectionHeader, ...rows, ''].join('\r\n')
 }

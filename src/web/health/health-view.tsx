@@ -2,6 +2,7 @@
 
 import { useQuery } from '@tanstack/react-query'
 import type { ReactNode } from 'react'
+import { judgeAgents, noAgentNote, notesOfAgent } from '#query/agents/agent-status'
 import type { ChecksRecord } from '#wire/analysis-record'
 import { api, bodyOf } from '../api/client'
 import { useChecks } from '../api/use-checks'
@@ -21,7 +22,8 @@ export function HealthView(): ReactNode {
   const hasFlows = useServer().data?.hasFlows === true
   const checks = useChecks()
   const agents = useAgents(hasFlows)
-  const hasAgentProblem = agents.data?.items.some(({ health }) => health !== 'ok') === true
+  const { items = [], nodesWithoutAgent = [] } = agents.data ?? {}
+  const hasAgentProblem = items.length > 0 && !judgeAgents(items, nodesWithoutAgent).isHealthy
   const storage = useStorage(hasFlows)
   return (
     <div className="page stack">
@@ -75,13 +77,16 @@ const useAgents = (enabled: boolean) =>
   useQuery({ queryKey: ['agents'], queryFn: () => bodyOf(api.GET('/api/v1/agents')), refetchInterval: 5000, enabled })
 
 function Agents({ agents }: { readonly agents: ReturnType<typeof useAgents> }): ReactNode {
+  const { items = [], nodesWithoutAgent = [] } = agents.data ?? {}
+  const { isHealthy, summary } = judgeAgents(items, nodesWithoutAgent)
   return (
-    <section className="box section">
+    <section className="box section" aria-label="Agents">
       <header>
         <h2>Agents</h2>
+        {items.length > 0 && <Badge tone={isHealthy ? 'good' : 'bad'}>{summary}</Badge>}
       </header>
       <QueryResultView query={agents}>
-        {({ items }) =>
+        {() =>
           items.length === 0 ? (
             <p>
               No agent has reported. Run <code>portolan agent --broker URL</code> on each node, or install the Helm
@@ -101,6 +106,17 @@ function Agents({ agents }: { readonly agents: ReturnType<typeof useAgents> }): 
                 </tr>
               </thead>
               <tbody>
+                {nodesWithoutAgent.map((node) => (
+                  <tr key={node}>
+                    <td>
+                      <b>{node}</b>
+                    </td>
+                    <td colSpan={6}>
+                      <Badge tone="bad">No agent</Badge>
+                      <small>{noAgentNote}</small>
+                    </td>
+                  </tr>
+                ))}
                 {items.map((agent) => (
                   <tr key={agent.node}>
                     <td>
@@ -108,8 +124,8 @@ function Agents({ agents }: { readonly agents: ReturnType<typeof useAgents> }): 
                     </td>
                     <td>
                       <Badge tone={agentStates[agent.health][0]}>{agentStates[agent.health][1]}</Badge>
-                      {agent.problems.map((problem) => (
-                        <small key={problem}>{problem}</small>
+                      {notesOfAgent(agent).map((note) => (
+                        <small key={note}>{note}</small>
                       ))}
                     </td>
                     <td>{agent.source}</td>

@@ -17,8 +17,15 @@ const properties = [
 /** Browsers refuse larger canvases. */
 const maxPixels = 8192
 
-export async function exportMap(svg: SVGSVGElement, format: 'svg' | 'png'): Promise<void> {
-  const file = new Blob([new XMLSerializer().serializeToString(standalone(svg))], { type: 'image/svg+xml' })
+const margin = 16
+const captionHeight = 20
+const characterWidth = 7
+
+/** `selection` says which traffic the map shows. */
+export type MapPicture = { readonly svg: SVGSVGElement; readonly legend: HTMLElement; readonly selection: string }
+
+export async function exportMap(picture: MapPicture, format: 'svg' | 'png'): Promise<void> {
+  const file = new Blob([new XMLSerializer().serializeToString(withCaption(picture))], { type: 'image/svg+xml' })
   if (format === 'svg') return download('portolan-map.svg', file)
   const image = new Image()
   image.src = URL.createObjectURL(file)
@@ -39,10 +46,33 @@ function standalone(svg: SVGSVGElement): SVGSVGElement {
     for (const name of properties) copies[index]?.setAttribute(name, style.getPropertyValue(name))
   }
   for (const pulse of copy.querySelectorAll('.pulse')) pulse.remove()
-  const background = document.createElementNS(svg.namespaceURI, 'rect')
-  background.setAttribute('width', '100%')
-  background.setAttribute('height', '100%')
-  background.setAttribute('fill', getComputedStyle(document.body).backgroundColor)
-  copy.prepend(background)
   return copy
+}
+
+/** Returns the map with its selection and its legend below it, one entry on each line. */
+function withCaption({ svg, legend, selection }: MapPicture): SVGSVGElement {
+  const file = standalone(svg)
+  const add = (name: string, attributes: Readonly<Record<string, string | number>>): Element => {
+    const element = document.createElementNS(svg.namespaceURI, name)
+    for (const [key, value] of Object.entries(attributes)) element.setAttribute(key, String(value))
+    return file.appendChild(element)
+  }
+  const { color, fontFamily, backgroundColor } = getComputedStyle(document.body)
+  const entries = [...legend.children].map((entry) => ({
+    text: entry.textContent?.trim() ?? '',
+    sample: entry.querySelector<SVGSVGElement>('svg.edge'),
+  }))
+  const lines = [{ text: selection, sample: null }, ...entries]
+  const top = svg.height.baseVal.value
+  for (const [index, { text, sample }] of lines.entries()) {
+    const y = top + (index + 1) * captionHeight
+    if (sample) add('g', { transform: `translate(${margin} ${y - 8})` }).append(standalone(sample))
+    const x = sample ? margin + 30 : margin
+    add('text', { x, y, fill: color, 'font-family': fontFamily, 'font-size': 12 }).textContent = text
+  }
+  const captionWidth = 2 * margin + 30 + characterWidth * Math.max(...lines.map(({ text }) => text.length))
+  file.setAttribute('width', String(Math.max(svg.width.baseVal.value, captionWidth)))
+  file.setAttribute('height', String(top + lines.length * captionHeight + margin))
+  file.prepend(add('rect', { width: '100%', height: '100%', fill: backgroundColor }))
+  return file
 }

@@ -5,6 +5,8 @@ import { type ReactNode, useMemo, useRef } from 'react'
 import { shortNamesAmong } from '#base/short-names'
 import type { Graph, Link } from '#query/map/visible-graph'
 import { IconButton } from '../parts/controls'
+import { useFilterTexts } from '../parts/filter-bar'
+import { fixedRange } from '../parts/time-range'
 import { useApplied } from '../policy/use-applied'
 import { useUrl } from '../shell/use-url'
 import { moveFocus } from './arrow-focus'
@@ -15,7 +17,7 @@ import type { CardWidths } from './geometry'
 import { hubLetters } from './hub-letters'
 import { extendLayout, type Layout } from './layout'
 import { bytesOf, isDrawnAsLine, isFailing, linkStyleOf, maxLabeledLinks } from './link-label'
-import { useMapMode } from './map-mode'
+import { type MapMode, useMapMode } from './map-mode'
 import { Arrowheads, CardShape, GroupShape, LinkLabel, LinkLine } from './map-shapes'
 import { placeLabels } from './place-labels'
 import { type Curve, routeLinks } from './route-links'
@@ -50,9 +52,18 @@ const declaredLegend = (hasFlows: boolean): typeof legend => [
   ['unknown', '? Unknown'],
 ]
 
+const modeTitles: Readonly<Record<MapMode, string>> = {
+  observed: 'Observed traffic',
+  declared: 'Declared dependencies',
+  allowed: 'What policies allow',
+  unused: 'Allowed, and not used',
+}
+
 export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, onArrange }: Props): ReactNode {
   const { mode, hasRange } = useMapMode()
-  const { params } = useUrl()
+  const { params, range } = useUrl()
+  const filterTexts = useFilterTexts(mode === 'observed' ? undefined : 'namespace')
+  const legendBox = useRef<HTMLDivElement>(null)
   const applied = useApplied().data?.namespaces ?? []
   const enforced = new Set<unknown>(
     applied.flatMap(({ name, enforced: directions }) => (directions.length > 0 ? name : [])),
@@ -112,6 +123,16 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
       isBusy={!isDense && curve.link.connections > (firstCounts.get(curve.link.id) ?? 0)}
     />
   )
+  const save = (format: 'svg' | 'png'): void => {
+    if (svg.current === null || legendBox.current === null) return
+    const { since, until } = fixedRange(range)
+    const selection = [
+      `${modeTitles[mode]}${hasRange ? ` from ${since} to ${until}` : ''}`,
+      ...params.getAll('in').map((name) => `in ${name}`),
+      ...filterTexts,
+    ].join('; ')
+    void exportMap({ svg: svg.current, legend: legendBox.current, selection }, format)
+  }
   return (
     <>
       {/* biome-ignore lint/a11y: Escape also clears the selection */}
@@ -166,7 +187,7 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
           </svg>
         </div>
       </div>
-      <div className="overlay legend">
+      <div ref={legendBox} className="overlay legend">
         {(mode === 'declared' ? declaredLegend(hasRange) : legend)
           .filter(([verdict]) => links.some((link) => linkStyleOf(link) === verdict))
           .map(([verdict, label]) => (
@@ -213,7 +234,7 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
             type="button"
             className="icon-button"
             aria-label={`Export ${format.toUpperCase()}`}
-            onClick={() => svg.current && void exportMap(svg.current, format)}
+            onClick={() => save(format)}
           >
             <Download /> {format.toUpperCase()}
           </button>

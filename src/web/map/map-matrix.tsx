@@ -1,13 +1,19 @@
 /** A graph that is too dense to draw, as a matrix from sources to destinations, beside a list of its failing links. */
+import { Download } from 'lucide-react'
 import type { ReactNode } from 'react'
 import type { Card, Graph, Link } from '#query/map/visible-graph'
+import { printConnectionsCsv } from '../flows/print-csv'
+import { download } from '../parts/download'
 import { moveFocus } from './arrow-focus'
+import { CopyLink } from './copy-link'
 import { bytesOf, isFailing, linkLabel, linkStyleOf } from './link-label'
+import { useMapMode } from './map-mode'
 import { MatrixCells } from './matrix-cells'
 
 type Props = { readonly graph: Graph; readonly onSelect: (id: string) => void }
 
 export function MapMatrix({ graph: { cards, links }, onSelect }: Props): ReactNode {
+  const { mode, hasRange } = useMapMode()
   const isOneNamespace = new Set(cards.flatMap(({ namespace }) => namespace ?? [])).size === 1
   const nameOf = ({ namespace, name }: Card): string =>
     namespace === null || isOneNamespace ? name : `${namespace}/${name}`
@@ -41,6 +47,12 @@ export function MapMatrix({ graph: { cards, links }, onSelect }: Props): ReactNo
         {nameOf(card)}
       </button>
     ))
+  const exportCsv = (): void => {
+    const named = links.flatMap(({ from, to, edges }) =>
+      edges.map((edge) => ({ source: names.get(from) ?? from, destination: names.get(to) ?? to, edge })),
+    )
+    download('portolan-map.csv', printConnectionsCsv(named))
+  }
   return (
     <div className="matrix-view">
       {/* biome-ignore lint/a11y/noStaticElementInteractions: the handler moves the focus between the buttons inside */}
@@ -76,6 +88,12 @@ export function MapMatrix({ graph: { cards, links }, onSelect }: Props): ReactNo
           ))}
         </section>
       )}
+      <div className="overlay tools">
+        <CopyLink mode={mode} hasRange={hasRange} />
+        <button type="button" className="icon-button" aria-label="Export CSV" onClick={exportCsv}>
+          <Download /> CSV
+        </button>
+      </div>
     </div>
   )
 }

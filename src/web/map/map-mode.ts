@@ -13,7 +13,7 @@ export function useMapMode(): { readonly mode: MapMode; readonly hasRange: boole
   return useIsCheckout() ? { mode: 'observed', hasRange: false } : { mode, hasRange: hasFlows && mode !== 'allowed' }
 }
 
-type MapQuery = {
+export type MapQuery = {
   readonly queryKey: readonly unknown[]
   readonly queryFn: (context: { readonly signal: AbortSignal }) => Promise<NetworkMap>
 }

@@ -108,25 +108,38 @@ export function FilterControls({ only }: { readonly only?: string | undefined })
   )
 }
 
-export function FilterChips({ only }: { readonly only?: string | undefined }): ReactNode {
-  const { filters, params, update } = useUrl()
-  const active = Object.entries({ ...filters, focus: params.getAll('focus') }).filter(
+const subjectOf = (name: string): string => `${labelOf(name)} ${name.startsWith('not.') ? 'is not' : 'is'}`
+
+function shownValueOf(name: string, value: string): string {
+  if (name === 'focus') return value.replace(/^(group|domain|external):/, '')
+  return name.endsWith('verdict') && value === 'DROP' ? 'failed' : value
+}
+
+/** The filters and the focus that apply. With `only`, the view ignores every other filter. */
+function useActiveFilters(only: string | undefined): readonly (readonly [string, readonly string[]])[] {
+  const { filters, params } = useUrl()
+  return Object.entries({ ...filters, focus: params.getAll('focus') }).filter(
     ([name, values]) => values.length > 0 && (only === undefined || name === only || name === 'focus'),
   )
+}
+
+/** The text of each chip, such as `port is 9100`. */
+export function useFilterTexts(only: string | undefined): readonly string[] {
+  return useActiveFilters(only).flatMap(([name, values]) =>
+    values.map((value) => `${subjectOf(name)} ${shownValueOf(name, value)}`),
+  )
+}
+
+export function FilterChips({ only }: { readonly only?: string | undefined }): ReactNode {
+  const { update } = useUrl()
+  const active = useActiveFilters(only)
   if (active.length === 0) return null
   return (
     <div className="toolbar chips">
       {active.flatMap(([name, values]) =>
         values.map((value) => (
           <span className="chip" key={`${name}=${value}`}>
-            {labelOf(name)} {name.startsWith('not.') ? 'is not' : 'is'}{' '}
-            <b>
-              {name === 'focus'
-                ? value.replace(/^(group|domain|external):/, '')
-                : name.endsWith('verdict') && value === 'DROP'
-                  ? 'failed'
-                  : value}
-            </b>
+            {subjectOf(name)} <b>{shownValueOf(name, value)}</b>
             <IconButton
               label={`Remove filter ${value}`}
               icon={X}

@@ -124,7 +124,7 @@ function DependencyPage({ dependency, question }: Props): ReactNode {
         )}
       </section>
       {hops.length > 0 && <Hops hops={hops} />}
-      <div className="columns">
+      <div className="dependency-columns">
         {(causes.length > 0 || isDenied) && (
           <Section title="Evidence and fix">
             <FindingList findings={causes} showsObject said={findings[0]} />

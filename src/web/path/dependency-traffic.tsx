@@ -30,7 +30,7 @@ export function DependencyTraffic({ traffic }: { readonly traffic: Traffic }): R
         </p>
       )}
       {buckets.length > 0 && (
-        <div className="columns charts">
+        <div className="dependency-columns charts">
           <Chart
             title="Share of failed connections"
             tone="bad"

@@ -52,7 +52,10 @@ export function ExplainForm({ isBrief, request, targets, onSubmit, children }: P
           required
           rows={Math.min(6, Math.max(2, text.split('\n').length))}
           value={text}
-          onChange={(event) => setText(event.target.value)}
+          onChange={({ target }) => {
+            if (isErrorText(target.value) && (text === request?.to || !isErrorText(text))) clearEarlierEnds(target.form)
+            setText(target.value)
+          }}
           onKeyDown={submitOnEnter}
           placeholder="Paste an error or a log, or enter a URL, a Service, a workload or an IP"
           spellCheck={false}
@@ -122,6 +125,17 @@ export function ExplainForm({ isBrief, request, targets, onSubmit, children }: P
       </datalist>
     </form>
   )
+}
+
+function isErrorText(text: string): boolean {
+  return /\s/.test(splitSource(text.trim()).to)
+}
+
+/** An error names its own ends, so those of the earlier question would give it the wrong cause. A typed value stays. */
+function clearEarlierEnds(form: HTMLFormElement | null): void {
+  for (const input of form?.querySelectorAll<HTMLInputElement>('[name=source], [name=dport]') ?? []) {
+    if (input.value === input.defaultValue) input.value = ''
+  }
 }
 
 function submitOnEnter(event: KeyboardEvent<HTMLTextAreaElement>): void {

@@ -6,6 +6,7 @@ import { isRecord } from '#base/json'
 import { ruleSyntaxOfKind } from '#query/map/rule-syntax'
 import type { PolicyReview } from '#wire/analysis-record'
 import { api, bodyOf } from '../api/client'
+import { ConfirmButton } from '../parts/confirm-button'
 import { plural, printTime } from '../parts/format'
 import { Notice } from '../parts/states'
 
@@ -104,13 +105,24 @@ export function AuditMode({ policy, text, audit: { summary, running, isThisVersi
       )}
       {error && <Notice tone="bad">{error.message}</Notice>}
       <div className="row">
-        <button type="button" className="button" disabled={change.isPending} onClick={() => change.mutate('start')}>
-          {running ? 'Audit this version' : 'Start in audit mode'}
-        </button>
-        {running && (
-          <button type="button" className="button" onClick={() => change.mutate('stop')}>
-            Stop
+        {running === undefined ? (
+          <button type="button" className="button" disabled={change.isPending} onClick={() => change.mutate('start')}>
+            Start in audit mode
           </button>
+        ) : (
+          <>
+            <ConfirmButton
+              label="Audit this version"
+              question="Replace the running audit, and lose its results?"
+              disabled={change.isPending}
+              onConfirm={() => change.mutate('start')}
+            />
+            <ConfirmButton
+              label="Stop"
+              question="Stop the audit, and lose its results?"
+              onConfirm={() => change.mutate('stop')}
+            />
+          </>
         )}
       </div>
     </section>

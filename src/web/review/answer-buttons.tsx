@@ -60,7 +60,8 @@ export function RowButtons({ card, answers, chosen, choose }: RowButtonsProps): 
           title={[answer.text, ...answer.risks].join(' ')}
           aria-pressed={isChosen(chosen, answer)}
           disabled={choose === undefined}
-          onClick={() => choose?.(answer)}
+          // The second click of a double click would take the answer back.
+          onClick={({ detail }) => detail < 2 && choose?.(answer)}
         >
           {answer.label}
           {card && ownRisksOf(card, answer).length > 0 && <TriangleAlert className="row-warning" aria-hidden />}

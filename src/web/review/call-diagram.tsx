@@ -1,4 +1,4 @@
-/** A small diagram of one client, with a line to each server of its unexplained and its usual calls. */
+/** A small diagram of one client, with a line to each server of its unexplained and its other calls. */
 import type { ReactNode } from 'react'
 import type { InboxCard } from '#query/inbox/list-cards'
 
@@ -16,12 +16,12 @@ export function CallDiagram({ card }: { readonly card: InboxCard }): ReactNode {
   if (client === null || unexplainedServers.length === 0) return null
   const calls = [
     ...withCount(unexplainedServers).map((server) => ({ server, kind: 'unexplained' })),
-    ...withCount(otherCalls.map(({ server }) => server)).map((server) => ({ server, kind: 'usual' })),
+    ...withCount(otherCalls.map(({ server }) => server)).map((server) => ({ server, kind: 'other' })),
   ]
   const height = calls.length * lineHeight
   const middle = height / 2
   return (
-    <figure className="call-diagram" aria-label="Its unexplained and its usual calls">
+    <figure className="call-diagram" aria-label="Its unexplained and its other calls">
       <b className="client">{client.workload.split('/').at(-1)}</b>
       <svg width={width} height={height} aria-hidden="true">
         {calls.map(({ server, kind }, at) => {
@@ -33,7 +33,7 @@ export function CallDiagram({ card }: { readonly card: InboxCard }): ReactNode {
       <div>
         {calls.map(({ server, kind }) => (
           <div key={kind + server} className="call" data-kind={kind} style={{ height: lineHeight }} title={server}>
-            <span className="clip">{server}</span> <small>{kind}</small>
+            <span className="clip">{server}</span> {kind === 'unexplained' && <small>{kind}</small>}
           </div>
         ))}
       </div>

@@ -1,4 +1,5 @@
 /** Reads the policy files that a user picks for the review on a broker. */
+import { decodeEditable } from '#base/decode-bytes'
 import { isMisnamedDecisionsFile, isReviewFile } from '#policies/store/decisions'
 import { ApiError } from '../api/client'
 
@@ -21,12 +22,7 @@ export async function readDirectory(picked: readonly File[]): Promise<LoadedFile
       isReviewFile(file.name) ||
       isMisnamedDecisionsFile(path)
     if (!isRead || /(?:^|\/)\./.test(path)) continue
-    const bytes = await file.arrayBuffer()
-    try {
-      files.push({ path, text: new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes) })
-    } catch {
-      throw new ApiError(0, `${path} is not UTF-8 text. Save it as UTF-8.`)
-    }
+    files.push({ path, text: decodeEditable(new Uint8Array(await file.arrayBuffer()), path) })
   }
   if (files.length === 0) throw new ApiError(0, 'The directory has no YAML or JSON file. Unpack an archive first.')
   return { directory: directory || emptyDirectory.directory, files }

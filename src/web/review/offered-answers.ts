@@ -35,3 +35,9 @@ export function answersOfRest({ answers }: InboxCard, changed: ReadonlySet<strin
     .map((answer) => ({ ...answer, decisions: answer.decisions.filter(({ saw }) => !changed.has(saw.id)) }))
     .filter(({ decisions }) => decisions.length > 0)
 }
+
+/** An answer for the whole card also decides the rows that a search hides, so its label gets their number. */
+export function withRowCount(answer: InboxAnswer, card: InboxCard, changed: ReadonlySet<string>): InboxAnswer {
+  const count = card.rows.filter(({ items }) => items.some((item) => !changed.has(item))).length + card.moreRows
+  return { ...answer, label: `${answer.label}: all ${pluralize(count, 'row')}` }
+}

@@ -13,9 +13,9 @@ import { DayStrip, printDate } from './day-strip'
 import { FactList } from './fact-list'
 import { flowFilterOf } from './flow-filter'
 import { Marks } from './marks'
-import { answersOfRest, answersOfSelection, changedItemsOf } from './offered-answers'
+import { answersOfRest, answersOfSelection, changedItemsOf, withRowCount } from './offered-answers'
 import { withRisksOnRows } from './row-risks'
-import { RowTable } from './row-table'
+import { matchesRow, RowTable } from './row-table'
 import { cardTone } from './section-tone'
 import { chosenOf, isAnswered, withAnswer, withRowToggled, withSkipped } from './session'
 import { useSession } from './session-store'
@@ -37,6 +37,7 @@ export function QuestionCard({ card, screen, moveOn, editPattern }: QuestionCard
   const chosen = chosenOf(session)
   const [typedReason, setReason] = useState(chosen.get(id)?.reason ?? '')
   const [selected, select] = useState<readonly InboxRow[]>([])
+  const [search, setSearch] = useState('')
   const heading = useRef<HTMLHeadingElement>(null)
   const reasonField = useRef<HTMLInputElement>(null)
   useEffect(() => {
@@ -45,7 +46,11 @@ export function QuestionCard({ card, screen, moveOn, editPattern }: QuestionCard
   }, [])
   const reason = typedReason.trim() || undefined
   const changed = changedItemsOf(card, chosen)
-  const answers = selected.length > 0 ? answersOfSelection(selected) : answersOfRest(card, changed)
+  const hidesRows = rows.some((row) => !matchesRow(row, search))
+  const ofRest = answersOfRest(card, changed).map((answer) =>
+    hidesRows ? withRowCount(answer, card, changed) : answer,
+  )
+  const answers = selected.length > 0 ? answersOfSelection(selected) : ofRest
   const choose = (answer: InboxAnswer): void => {
     if (selected.length === 0) {
       store.update((one) => withAnswer(one, answer, { step: id, title, reason }))
@@ -102,6 +107,8 @@ export function QuestionCard({ card, screen, moveOn, editPattern }: QuestionCard
         <RowTable
           card={card}
           chosen={chosen}
+          search={search}
+          setSearch={setSearch}
           selected={selected}
           select={select}
           choose={canDecide ? chooseRow : undefined}

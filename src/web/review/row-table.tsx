@@ -14,6 +14,8 @@ import { useKeys } from './use-keys'
 type RowTableProps = {
   readonly card: InboxCard
   readonly chosen: UncheckedDecisions
+  readonly search: string
+  readonly setSearch: (search: string) => void
   readonly selected: readonly InboxRow[]
   readonly select: (rows: readonly InboxRow[]) => void
   readonly choose: ((row: InboxRow, answer: InboxAnswer) => void) | undefined
@@ -35,8 +37,7 @@ const wideColumns: ReadonlySet<Column> = new Set(['First seen', 'Addresses', 'De
 const maxRows = 50
 const minRowsOfGroupedTable = 12
 
-export function RowTable({ card, chosen, selected, select, choose }: RowTableProps): ReactNode {
-  const [search, setSearch] = useState('')
+export function RowTable({ card, chosen, search, setSearch, selected, select, choose }: RowTableProps): ReactNode {
   const [sorting, setSorting] = useState<Sorting>()
   const [split, setSplit] = useState<readonly InboxRow[]>([])
   const [opened, open] = useState<InboxRow>()

@@ -2,6 +2,7 @@
 import { type ReactNode, useState } from 'react'
 import { pluralize } from '#base/text'
 import { useServer } from '../api/use-server'
+import { ConfirmButton } from '../parts/confirm-button'
 import { Checkbox, SegmentedControl } from '../parts/controls'
 import { Dialog } from '../parts/dialog'
 import { Notice } from '../parts/states'
@@ -71,17 +72,15 @@ export function ScopeDialog({ screen, onClose }: ScopeDialogProps): ReactNode {
         </div>
       )}
       <div className="row">
-        <button
-          type="button"
-          className="button"
+        <ConfirmButton
+          label="Discard all decisions"
+          question={`Discard ${pluralize(session.decisions.length, 'decision')}?`}
           disabled={session.decisions.length === 0}
-          onClick={() => {
+          onConfirm={() => {
             store.update(withoutDecisions)
             onClose()
           }}
-        >
-          Discard all decisions
-        </button>
+        />
         <span className="spacer" />
         <button type="button" className="button primary" onClick={save}>
           Use this scope

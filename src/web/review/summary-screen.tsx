@@ -165,7 +165,7 @@ function Actions({ screen: { changedFiles, readAt, status, writeProblem }, files
             type="button"
             className="button primary"
             disabled={isLoading || changedFiles === 0 || write.isPending}
-            onClick={() => write.mutate()}
+            onClick={({ detail }) => detail < 2 && write.mutate()}
           >
             <Save /> {write.isPending ? 'Writing…' : 'Write files'}
           </button>

@@ -1,26 +1,20 @@
 /** Turns bytes into text as the WHATWG standard does: UTF-8, unless a byte order mark says UTF-16, as PowerShell writes it. */
 
 import { getBOMEncoding, TextDecoder } from '@exodus/bytes/encoding-lite.js'
-import { Failure } from '#base/failure'
-import { peek } from './peek-stream'
+import { Failure } from './failure'
 
 /** With `fatal`, invalid bytes throw a `TypeError`. Otherwise each becomes U+FFFD. `ignoreBOM` keeps the mark in the text. */
-type DecodeOptions = { readonly fatal?: boolean; readonly ignoreBOM?: boolean }
+export type DecodeOptions = { readonly fatal?: boolean; readonly ignoreBOM?: boolean }
 
 export const encodingOf = (head: Uint8Array): string => getBOMEncoding(head) ?? 'utf-8'
 
-export function decodeBytes(bytes: Uint8Array, options: DecodeOptions = {}): string {
-  return new TextDecoder(encodingOf(bytes), options).decode(bytes)
+/** `head` has the first bytes of the input. */
+export function createDecoder(head: Uint8Array, options: DecodeOptions): InstanceType<typeof TextDecoder> {
+  return new TextDecoder(encodingOf(head), options)
 }
 
-export async function* decodeStream(
-  bytes: AsyncIterable<Uint8Array>,
-  options: DecodeOptions = {},
-): AsyncGenerator<string> {
-  const { head, whole } = await peek(bytes, 3)
-  const decoder = new TextDecoder(encodingOf(head), options)
-  for await (const chunk of whole) yield decoder.decode(chunk, { stream: true })
-  yield decoder.decode()
+export function decodeBytes(bytes: Uint8Array, options: DecodeOptions = {}): string {
+  return createDecoder(bytes, options).decode(bytes)
 }
 
 /** Decodes a file that Portolan may write again. The text keeps its byte order mark, and no byte is replaced. */
