@@ -10,6 +10,7 @@ import { queryEvaluate } from '#query/policy/evaluate'
 import { stock, till } from '../support/cilium-shop'
 import {
   addresses,
+  daemonSet,
   entranceCluster,
   networkPolicy,
   outsideClient,
@@ -77,4 +78,49 @@ describe.each(Object.keys(platforms) as (keyof typeof platforms)[])('%s', (platf
     expect(disagreements).toEqual([])
     expect([...seen]).toContain('failed')
   })
+})
+
+const everywhere = (status: string) => ({ path: status, eval: status, explain: status })
+const toBlock = (cidr: string, port: number): object => ({ to: [{ ipBlock: { cidr } }], ports: [{ port }] })
+
+describe.each([
+  ['kiam-agent', toBlock('172.20.0.0/24', 8181)],
+  ['kube2iam', toBlock('172.20.0.0/24', 8181)],
+  ['aad-pod-identity-nmi', toBlock('127.0.0.1/32', 2579)],
+  ['gke-metadata-server', toBlock('169.254.169.252/32', 988)],
+])('the metadata address behind %s', (name, toProxy) => {
+  const toMetadata = toBlock('169.254.169.254/32', 80)
+  test.each([
+    ['Calico with iptables', 'only the address', [toMetadata], 'unknown'],
+    ['Calico with iptables', 'only the proxy', [toProxy], 'unknown'],
+    ['Calico with iptables', 'both', [toMetadata, toProxy], 'ok'],
+    ['Calico with iptables', 'neither', [], 'failed'],
+    ['Cilium with a tunnel', 'only the address', [toMetadata], 'ok'],
+  ] as const)('under %s, with a rule for %s', (platform, _what, own, status) => {
+    const proxy = daemonSet(name, [{ name, image: 'proxy:1' }])
+    const objects = [...entranceCluster({ platform, address: '169.254.169.254' }), ...proxy, egress(...own)]
+    expect(statusesOf(objects, 'store/till', '169.254.169.254:80')).toMatchObject(everywhere(status))
+  })
+})
+
+test.each([
+  ['the client', '198.51.100.0/24', 'failed'],
+  ['the nodes', '172.20.0.0/24', 'ok'],
+])('kube-proxy masquerades an external call to a ClusterIP, under a rule for %s', (_whom, cidr, status) => {
+  const objects = [...entranceCluster({ platform: 'the AWS VPC CNI' }), ingress({ from: [{ ipBlock: { cidr } }] })]
+  expect(statusesOf(objects, outsideClient, '10.43.2.5:7000')).toEqual(everywhere(status))
+})
+
+test.each([
+  ['1.18.4', 'ok'],
+  ['1.19.4', 'failed'],
+])('beside kube-proxy, a rule for the address of a load balancer under Cilium %s', (version, status) => {
+  const objects = entranceCluster({ platform: 'Cilium with a tunnel beside kube-proxy' })
+  const ofVersion = JSON.parse(JSON.stringify(objects).replaceAll('1.19.4', version))
+  const statuses = statusesOf(
+    [...ofVersion, egress(toBlock('203.0.113.200/32', 7000))],
+    'store/till',
+    '203.0.113.200:7000',
+  )
+  expect(statuses).toMatchObject(everywhere(status))
 })

@@ -9,6 +9,7 @@ import type { Context } from './context'
 import { evaluateThroughEntrance } from './entrances/evaluate-entrance'
 import { policyEngines } from './environment/policy-engines'
 import { applyMeshVerdict, connectionsOnWire, meshVerdictOf } from './mesh'
+import { evaluateWithAddressRules } from './platform/address-rules'
 import { unenforcedFindings } from './platform/enforcement'
 import { evaluateFromRealSource } from './platform/real-source'
 import { policyLimitFindings, skippedPolicyFindings } from './platform/skipped-policies'
@@ -48,7 +49,9 @@ export function evaluateConnection(
   const entrance = (mesh?.wirePort ?? mesh?.waypoint) === undefined ? connection.entrance : undefined
   const { value, gaps } = track(() =>
     entrance === undefined
-      ? connectionsOnWire(context, connection, mesh).map(evaluate).reduce(joinLegs)
+      ? connectionsOnWire(context, connection, mesh)
+          .map((leg) => evaluateWithAddressRules(context, leg, evaluate))
+          .reduce(joinLegs)
       : evaluateThroughEntrance(context, { ...connection, entrance }, evaluate),
   )
   const answer = applyMeshVerdict(value, mesh)

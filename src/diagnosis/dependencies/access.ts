@@ -2,6 +2,7 @@
 
 import { type Family, parseIp } from '#base/ip'
 import type { Context } from '#diagnosis/context/context'
+import { addressDoubtCode, redirectOf } from '#diagnosis/context/platform/address-rules'
 import { evaluateConnection, preparedPoliciesOf } from '#diagnosis/context/policies'
 import { stableLabels } from '#flows/stable-labels'
 import { classOf } from '#network/policy/evaluate/classify'
@@ -58,6 +59,7 @@ export function accessOfAny(
       (http === undefined || policyIndex.semantics.evaluateRequest === undefined) &&
       !isOnHost(source) &&
       !context.evaluatesMesh &&
+      redirectOf(context, connection) === undefined &&
       !seenDestination(policyIndex.semantics.view, calledServiceOf(connection, family))
     if (isDecided && decideConnection(policyIndex, { ...ends, ...at }) === 'allowed') return { kind: 'ok', connection }
     const { answer } = evaluateConnection(context, connection)
@@ -68,7 +70,8 @@ export function accessOfAny(
       return {
         kind: 'unknown',
         reason: sentence,
-        ...((code === 'mesh.unknown' || code === 'cilium.request-unknown') && changes[0] && { fix: changes[0] }),
+        ...(['mesh.unknown', 'cilium.request-unknown', addressDoubtCode].includes(code) &&
+          changes[0] && { fix: changes[0] }),
       }
     }
     first ??= { ...answer, connection }

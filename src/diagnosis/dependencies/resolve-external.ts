@@ -104,12 +104,14 @@ export function withPublicAddress(given: Context, dependency: Dependency): Resol
     results = [],
     outcome,
     policyDoubt,
+    policyDoubtFix,
   } = resolvePolicy(engine, resolveEndpoints(context, { dependency: { ...dependency, direct } }))
   const own = {
     ...resolution,
     ...(seen.length > 0 && { dependency: { ...dependency, direct } }),
     results,
     ...(policyDoubt && { policyDoubt }),
+    ...(policyDoubtFix && { policyDoubtFix }),
   }
   // The rule of `check` turns this doubt into a failure if the input is complete.
   if (outcome?.kind !== 'denied' && mesh?.decision === 'denied')

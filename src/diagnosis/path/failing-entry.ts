@@ -12,8 +12,9 @@ export function followWorstEntry(
   walk: (question: PathQuery) => PacketPath,
 ): PacketPath {
   const usual = walk(question)
-  const { destination, port, protocol } = question
-  if (behindEntrance(context.cluster, { ip: destination.ip, port }, protocol).length === 0) return usual
+  const { source, destination, port, protocol } = question
+  const isExternal = source.pod === undefined && source.node === undefined
+  if (behindEntrance(context.cluster, { ip: destination.ip, port }, protocol, isExternal).length === 0) return usual
   const traces = traceEntrance(context, question, walk)
   const statusOfPath = ({ request }: PacketPath): string => statusOf([request.verdict])
   const paths = [usual, ...traces.map(({ path }) => path)]

@@ -25,6 +25,7 @@ import { followWithMesh } from './mesh-path'
 import { packetTargetOf } from './packet-target'
 import type { PathFinder, PathFinderRequest } from './path-finder'
 import { applyGapsToPath } from './path-gaps'
+import { withPlatformAddress } from './platform-address'
 import { withRequestRules } from './request-path'
 
 export type PathRequest = PathFinderRequest & {
@@ -79,7 +80,7 @@ export function queryPath(given: Context, request: PathRequest): PathReport {
   const follow = (own: PathQuery): PacketPath =>
     followWorstEntry(context, own, (one) => followWithIpvs(context, pathFinder, one))
   const meshed = followWithMesh(context, question, follow, http)
-  const served = withRequestRules(context, question, meshed.path, http)
+  const served = withRequestRules(context, question, withPlatformAddress(context, question, meshed.path), http)
   const traced = withAddressDoubt(context.cluster, question, dropForStrayPod(context, served), {
     target: to,
     isRouted: to !== request.to,

@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import { parseIp, printIp } from '#base/ip'
 import { prefixOf, printPrefix } from '#base/prefix'
 import { pluralize } from '#base/text'
+import { metadataProxyNamed, metadataServer } from '#diagnosis/context/platform/address-rules'
 import { classifyAddress } from '#flows/address'
 import { type AddressIdentity, isLinkLocal } from '#flows/identify-peer'
 import { printDay } from '#flows/instant'
@@ -94,17 +95,16 @@ function judgeAsAddress(sources: NeedSources, need: NeedDraft): void {
   need.unevaluated ??= { kind: 'unknown', why: `Cilium may treat ${address} as the node, which no ipBlock matches` }
 }
 
-const metadataAddress = '169.254.169.254'
-const metadataProxy = /(?:^|-)(?:nmi|kube2iam|kiam|gke-metadata-server)(?:-|$)/
-
 /**
  * Marks a call to the metadata address as unknown if the cluster has a proxy for it.
  * A proxy on the node redirects the call before a policy applies. Only a flow with its backend shows where to.
  */
 function noteInterception({ evaluator: { index, policyIndex } }: NeedSources, need: NeedDraft): void {
-  if (policyIndex.semantics.hasEntities || need.port !== 80) return
-  if (!need.uses.some((use) => recordedAddressOf(use) === metadataAddress)) return
-  const proxy = index.workloads.find(({ name, isHostNetwork }) => isHostNetwork && metadataProxy.test(name))
+  if (policyIndex.semantics.hasEntities || need.port !== metadataServer.port) return
+  if (!need.uses.some((use) => recordedAddressOf(use) === metadataServer.address)) return
+  const proxy = index.workloads.find(
+    ({ name, isHostNetwork }) => isHostNetwork && metadataProxyNamed(name) !== undefined,
+  )
   if (proxy === undefined) return
   const why = `${proxy.namespace}/${proxy.name} redirects it to a port that the flows do not show; allow that port by hand`
   need.unevaluated ??= { kind: 'unknown', why }

@@ -119,21 +119,25 @@ function isSameEnd(a: Endpoint, b: Endpoint): boolean {
 }
 
 /** Adds why the policies see another end than the user expects, and the fix that makes them see the real one. */
-function withFact(side: DirectionResult, fact: string, { source, service }: Call): DirectionResult {
+function withFact(side: DirectionResult, fact: string, call: Call): DirectionResult {
   if (side.decision !== 'denied' || side.because[0].code === 'cilium.request-denied') return side
-  const keepsSource = service?.externalTrafficPolicy === 'Local'
-  const fix =
-    service === undefined || (source.kind === 'address' && keepsSource)
-      ? []
-      : source.kind === 'address'
-        ? [
-            `set externalTrafficPolicy: Local in Service ${keyOf(service.meta)}, which keeps the client’s address, or allow the nodes`,
-          ]
-        : [
-            `call the Service by its name, ${service.meta.name}.${service.meta.namespace}.svc, so that the policies see both pods`,
-          ]
   const { closestRule: _closestRule, ...denial } = withSentence(side, fact)
-  return { ...denial, changes: [...fix, ...side.changes] }
+  return { ...denial, changes: [...fixOfHiddenEnd(call), ...side.changes] }
+}
+
+function fixOfHiddenEnd({ source, service, entrance }: Call): readonly string[] {
+  if (service === undefined) return []
+  const { meta, clusterIPs, externalTrafficPolicy } = service
+  if (source.kind !== 'address')
+    return [`call the Service by its name, ${meta.name}.${meta.namespace}.svc, so that the policies see both pods`]
+  if (clusterIPs.includes(printIp(entrance.ip)))
+    return [
+      'call a load balancer or a node port with externalTrafficPolicy: Local, which keeps the client’s address, or allow the nodes',
+    ]
+  if (externalTrafficPolicy === 'Local') return []
+  return [
+    `set externalTrafficPolicy: Local in Service ${keyOf(meta)}, which keeps the client’s address, or allow the nodes`,
+  ]
 }
 
 function withSentence(side: DirectionResult, addition: string): DirectionResult {

@@ -25,15 +25,15 @@ export function calledEntrances(
 ): readonly CalledEntrance[] {
   const written = parseIp(text)
   const families = sources.flatMap((source) => familiesOf(cluster, source))
+  const isExternal = sources.length > 0 && sources.every(({ kind }) => kind === 'address')
   const at = (entrance: Entrance): readonly CalledEntrance[] =>
-    behindEntrance(cluster, entrance, protocol).map((behind) => ({ ...behind, entrance }))
+    behindEntrance(cluster, entrance, protocol, isExternal).map((behind) => ({ ...behind, entrance }))
   if (target.kind === 'parties') {
     const { endpoint } = target.endpoints[0]
     const ip = endpoint.kind === 'node' ? (written ?? addressOf(cluster, endpoint, families[0])) : undefined
     return ip === undefined || !/^\d+$/.test(port ?? '') ? [] : at({ ip, port: Number(port) })
   }
-  // A client outside the cluster has no route to a ClusterIP, so the name of a Service means its load balancer.
-  const isExternal = sources.length > 0 && sources.every(({ kind }) => kind === 'address')
+  // A client outside the cluster rarely has a route to a ClusterIP, so the name of a Service means its load balancer.
   const balancers = isExternal ? target.service.loadBalancerIngress.flatMap(({ ip }) => parseIp(ip ?? '') ?? []) : []
   const ip = written ?? balancers.find(({ family }) => families.includes(family))
   return ip === undefined ? [] : portsMeant(target.service, port).flatMap((number) => at({ ip, port: number }))

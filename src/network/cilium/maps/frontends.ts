@@ -39,12 +39,14 @@ export function frontendsOf(
   const external = externalIPs.flatMap((text) =>
     at('ExternalIPs', text, `spec.externalIPs[${service.externalIPs.indexOf(text)}]`),
   )
+  const balancers = loadBalancerIps(plan, settings).flatMap((text) => {
+    const place = service.loadBalancerIngress.findIndex(({ ip }) => ip === text)
+    return at('LoadBalancer', text, `status.loadBalancer.ingress[${place}].ip`)
+  })
   if (!settings.replacesKubeProxy) {
-    return wanted(
-      plan,
-      settings,
-      ciliumSupports(settings.policy.version, 'externalIpsBesideKubeProxy') ? [...cluster, ...external] : cluster,
-    )
+    // Only node ports are left to kube-proxy (convertService in pkg/loadbalancer/reflectors/conversions.go, 018279f0).
+    const hasExternal = ciliumSupports(settings.policy.version, 'externalIpsBesideKubeProxy')
+    return wanted(plan, settings, hasExternal ? [...cluster, ...external, ...balancers] : cluster)
   }
   const nodePorts = (nodePort === 0 ? [] : [unspecifiedAddress(familyOf(clusterIP)), ...nodeIps]).map(
     (ip, place): FrontendAddress => ({
@@ -55,15 +57,7 @@ export function frontendsOf(
       path: `spec.ports[${index}].nodePort`,
     }),
   )
-  return wanted(plan, settings, [
-    ...cluster,
-    ...nodePorts,
-    ...external,
-    ...loadBalancerIps(plan, settings).flatMap((text) => {
-      const place = service.loadBalancerIngress.findIndex(({ ip }) => ip === text)
-      return at('LoadBalancer', text, `status.loadBalancer.ingress[${place}].ip`)
-    }),
-  ])
+  return wanted(plan, settings, [...cluster, ...nodePorts, ...external, ...balancers])
 }
 
 /** A release that does not read `ipMode` also creates frontends for `Proxy` addresses. */

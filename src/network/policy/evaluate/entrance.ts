@@ -11,12 +11,21 @@ export type BehindEntrance =
   | { readonly kind: 'service'; readonly service: Service; readonly servicePort: ServicePort }
   | { readonly kind: 'pod'; readonly pod: Pod; readonly port: number; readonly protocol: Protocol }
 
-/** One result for each protocol that has the port. Services can share an address. */
-export function behindEntrance(cluster: Cluster, { ip, port }: Entrance, protocol?: string): readonly BehindEntrance[] {
+/**
+ * One result for each protocol that has the port. Services can share an address.
+ * A ClusterIP is an entrance only for an external client, which reaches it through a route to a node.
+ */
+export function behindEntrance(
+  cluster: Cluster,
+  { ip, port }: Entrance,
+  protocol?: string,
+  isExternal = false,
+): readonly BehindEntrance[] {
   const address = printIp(ip)
   const node = [...cluster.nodes.values()].find((one) => nodeIps(one).includes(address))
   const services = [...cluster.services.values()].flatMap((service) => {
-    const hasAddress = !service.clusterIPs.includes(address) && serviceAddresses(service).includes(address)
+    const hasAddress =
+      (isExternal || !service.clusterIPs.includes(address)) && serviceAddresses(service).includes(address)
     return service.ports
       .filter((one) => (protocol ?? one.protocol) === one.protocol)
       .filter((one) => (hasAddress && one.port === port) || (node !== undefined && one.nodePort === port))
