@@ -60,7 +60,10 @@ test('an application opens on its workloads, however many absent Services it nam
 test('the only caller of a workload that calls every namespace keeps its own card', () => {
   const [scraper, dashboard] = ['web', 'dashboard'].map(workload)
   const scraped = Array.from({ length: 40 }, (_, at) => objectNode(`team-${at}`, { kind: 'Deployment', name: 'app' }))
-  const edges = [...scraped.map(({ id }) => edge(id, '9100/TCP')), { ...edge(scraper.id, '9090/TCP'), from: dashboard.id }]
+  const edges = [
+    ...scraped.map(({ id }) => edge(id, '9100/TCP')),
+    { ...edge(scraper.id, '9090/TCP'), from: dashboard.id },
+  ]
   const map = { nodes: [scraper, dashboard, ...scraped], edges, notes: [] }
   const { cards } = visibleGraph(map, { ...options, focus: scraper.id })
   expect(cards.map(({ name }) => name)).toEqual(['Other namespaces', 'dashboard', 'web'])
