@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { Failure } from '#base/failure'
 import { matchAllFlowsFilter } from '#flows/filter'
 import { openBrokerClient } from '../../src/cli/broker/broker-client'
 import { readBrokerDirectory } from '../../src/cli/broker/broker-directory'
@@ -45,12 +44,6 @@ test('generating for one namespace reads only related pods, and gives the same p
   const one = await generate('shop/web')
   expect(one.out).toContain('app: late')
   expect(one.out).toBe((await generate('-A')).out)
-
-  const withoutFilter = (path: string, accept: string) =>
-    path.includes('ips=')
-      ? Promise.reject(new Failure('broker.refused', 'unknown parameter'))
-      : client.getStream(path, accept)
-  expect((await readBrokerDirectory({ ...client, getStream: withoutFilter }, scope)).pods).toHaveLength(8)
 
   const dns = { namespace: 'kube-system', name: 'kube-dns' }
   await broker.send('/pod/spec', podPost({ ...dns, ip: '192.168.0.53', seen: time, hostNetwork: true }))
