@@ -1,5 +1,5 @@
 /** `policy compile`: each edit by hand of the lines or of the policies. */
-import { rmSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { closedSource, ofPay, ofShop, sourceSketch } from '../support/closed-source'
 
@@ -46,6 +46,17 @@ describe.each([
     const before = shop.specs()
     rmSync(shop.path(ofDb))
     expect([(await shop.compile()).code, shop.specs()]).toEqual([0, before])
+  })
+
+  test('a default deny that selects only some pods is no default deny', async () => {
+    const shop = await open()
+    const path = 'policies/shop/zz-shop.default-deny-ingress.networkpolicy.yaml'
+    const specs = shop.specs()
+    shop.edit(path, (text) => text.replace('podSelector: {}', 'podSelector: {matchLabels: {app: db}}'))
+    const refusal = { code: 2, err: expect.stringMatching(/default-deny-ingress.*no longer selects every pod of shop/) }
+    expect([await shop.compile('--check'), await shop.compile()]).toMatchObject([refusal, refusal])
+    rmSync(shop.path(path))
+    expect([(await shop.compile()).code, shop.specs()]).toEqual([0, specs])
   })
 
   test('an added rule stops it, with the line that keeps the rule and the way to discard it', async () => {
@@ -405,4 +416,11 @@ describe('beside a group and a handwritten rule at the other end', () => {
     await shop.compile()
     expect(wavesOf(shop.files())).toEqual(wavesOf(before))
   })
+})
+
+test('a manifest that is not UTF-8 is named', async () => {
+  const shop = await closedSource()
+  const manifest = '# caf\u00e9\napiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: ours}\n'
+  writeFileSync(shop.path('policies/shop/ours.yaml'), manifest, 'latin1')
+  expect(await shop.compile('--check')).toMatchObject({ code: 2, err: expect.stringMatching(/ours\.yaml.* not UTF-8/) })
 })

@@ -3,7 +3,7 @@
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { isOfPortolan } from '#policies/access/access-of'
 import type { DirectionState, NamespaceLine } from '#policies/store/lines/namespace-line'
-import { isDefaultDeny } from './own-policies'
+import { isDefaultDeny, isNarrowedDefaultDeny } from './own-policies'
 import type { ReconcileTarget } from './target'
 import { policiesOfFolder } from './target'
 
@@ -31,6 +31,9 @@ export function namespaceLineOf(
 
 export function hasOwnDefaultDeny(target: ReconcileTarget, direction: Direction): boolean {
   return policiesOfFolder(target).some(
-    (policy) => isDefaultDeny(policy) && target.surroundings.isolatedBy(policy).includes(direction),
+    (policy) =>
+      isDefaultDeny(policy) &&
+      !isNarrowedDefaultDeny(policy, target.namespace) &&
+      target.surroundings.isolatedBy(policy).includes(direction),
   )
 }

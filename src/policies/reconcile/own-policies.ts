@@ -6,10 +6,10 @@ import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { isEditableKind } from '#objects/model/policy-kinds'
 import type { AccessEnd } from '#policies/access/access'
-import { subjectSideOf } from '#policies/access/access'
+import { podsIn, subjectSideOf } from '#policies/access/access'
 import type { EditablePolicy, RuleAccess } from '#policies/access/access-of'
-import { accessOf, isOfPortolan } from '#policies/access/access-of'
-import { beyond } from '#policies/access/beyond'
+import { accessOf, isOfPortolan, subjectOfPolicy } from '#policies/access/access-of'
+import { beyond, containsEnd } from '#policies/access/beyond'
 import type { PlacedAccess, RuleHome } from '#policies/compile/compiled-rule'
 import { keyOfPlaced, reachesSameServices } from '#policies/compile/compiled-rule'
 import { homeOfPods } from '#policies/compile/permit-forms'
@@ -63,6 +63,13 @@ export function homeOfPolicy({ meta }: EditablePolicy, subject: AccessEnd): Rule
 
 export function isDefaultDeny({ meta }: EditablePolicy): boolean {
   return isOfPortolan(meta) && meta.name.includes(defaultDenyName)
+}
+
+/** True if a person has narrowed the selector of a default deny, which leaves the other pods open. */
+export function isNarrowedDefaultDeny(policy: EditablePolicy, namespace: string): boolean {
+  if (!isDefaultDeny(policy)) return false
+  const subject = subjectOfPolicy(policy)
+  return subject === undefined || !containsEnd(subject, podsIn(namespace))
 }
 
 /** False for a policy that other deployments share, or whose text is not what gets deployed. */

@@ -15,8 +15,9 @@ import { parsePattern } from '#policies/patterns/parse-pattern'
 import { compareRules } from '#policies/reconcile/compare-lines'
 import { findInexpressibleField, generatedPoliciesOf, placeOfField } from '#policies/reconcile/generated-policies'
 import type { WrittenRule } from '#policies/reconcile/own-policies'
-import { rulesOfPolicy, writtenRulesOf } from '#policies/reconcile/own-policies'
+import { isNarrowedDefaultDeny, rulesOfPolicy, writtenRulesOf } from '#policies/reconcile/own-policies'
 import type { ReconcileTarget } from '#policies/reconcile/target'
+import { policiesOfFolder } from '#policies/reconcile/target'
 import { accessPathOf, decisionsFile } from '#policies/store/decisions'
 import { printWithFields } from '#policies/store/line-fields'
 import type { WorkloadTable } from '#policies/store/lines/workload-line'
@@ -95,7 +96,13 @@ export function refusalOfOverwrite(
       '  To discard it, delete it.',
     ]
   })
-  const problems = [...describeUnlisted(workspace, target, inGenerated(target, unlisted)), ...fields]
+  const selectors = policiesOfFolder(target)
+    .filter((policy) => isNarrowedDefaultDeny(policy, target.namespace))
+    .flatMap(({ meta }) => [
+      `${placeOfField(target, refOf(meta), 'spec')}: the default deny no longer selects every pod of ${target.namespace}`,
+      '  To restore it, write {} as its selector, or delete the policy.',
+    ])
+  const problems = [...describeUnlisted(workspace, target, inGenerated(target, unlisted)), ...fields, ...selectors]
   return problems.length === 0
     ? undefined
     : new CompileNeeded(['no file was changed, because a person may have added or changed these rules:', ...problems])
