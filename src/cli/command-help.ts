@@ -84,6 +84,7 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
     'portolan policy review policies -n shop --flows samples/review/flows.jsonl --from samples/review/cluster.yaml',
     'portolan policy review policies -A --start all --broker http://127.0.0.1:8090 -i',
   ],
+  'policy apply': ['portolan policy apply policies --dry-run', 'portolan policy apply policies --trial 7d'],
   'policy verify': ['portolan policy verify', 'portolan policy verify -n shop --yes --nodes pool=system -o md'],
   'policy reach': [
     "portolan policy reach 'shop/web -> *' --hops 2 --from samples/policies",

@@ -80,7 +80,7 @@ describe('unreadable input gives one error with its location and a fix', () => {
   })
 
   test.each([
-    ['binary.yaml', 'is a binary file, not text; provide YAML, JSON or a ruleset as its command prints it'],
+    ['binary.yaml', 'is not UTF-8 text (invalid bytes in line 1); save it as UTF-8, or unpack it if it is compressed'],
     ['latin1.yaml', 'is not UTF-8 text (invalid bytes in line 3); save it as UTF-8, or unpack it if it is compressed'],
   ])('%s is rejected because it is not UTF-8 text', async (file, reason) => {
     const path = `test/bad-input/${file}`

@@ -108,21 +108,25 @@ test(`the audit, check --apply and the review find the same connections cut off 
   expect(answers.size).toBe(2)
 })
 
-test(`the drafts of generate allow each recorded connection, or warn that it needs a wider rule (seed ${seed})`, async () => {
+test(`the drafts of generate allow each recorded connection, or say that it is unexplained or needs a wider rule (seed ${seed})`, async () => {
   const property = fc.asyncProperty(dependencies, events, async (given, all) => {
     const history = recorded(given)
     for (const one of all) happen(history, one)
-    const { json, err } = await save(history, new Map())('generate networkpolicy -A --allow-dns --flows ./flows.jsonl')
+    const { code, json, err } = await save(
+      history,
+      new Map(),
+    )('generate networkpolicy -A --allow-dns --flows ./flows.jsonl')
     const drafts = new Map<string, string>(json.items.map((draft, at) => [`${at}.json`, JSON.stringify(draft)]))
     const policies = parsePolicies([...drafts.values()])
     expect(drafts.size).toBeGreaterThan(0)
     for (const active of activeOf(history)) {
       // The next node and the next namespace need a wider rule. The next run of a job does not.
       const day = /^ci|^data\/migrate/.test(active[0]) ? history.day + 1 : history.day
-      expect(isAllowed(history, policies, active, day), active.join(' → ')).toBe(true)
+      const isListed = code === 1 && new RegExp(`:${portOf(active[1])} .*\\[generate.unexplained]`).test(err)
+      expect(isAllowed(history, policies, active, day) || isListed, active.join(' → ')).toBe(true)
     }
     const { cutOff = [] } = (await save(history, drafts)(audit)).json
-    expect(cutOff.length > 0, JSON.stringify(cutOff)).toBe(err.includes('[generate.needs-wider-rule]'))
+    expect(cutOff.length > 0, JSON.stringify(cutOff)).toBe(/\[generate\.(?:needs-wider-rule|unexplained)]/.test(err))
   })
   await fc.assert(property, { seed, numRuns, endOnFailure: true })
 })

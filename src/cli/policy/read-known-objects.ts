@@ -37,6 +37,10 @@ export async function readKnownObjects(
     flags.from !== undefined || selectsLiveCluster(flags)
       ? await readNamed()
       : ((await readManifests(directory, flags)) ?? (isRequired ? await readCluster() : undefined))
+  // The workload that a line names can be in such a file.
+  for (const { code, severity, origin, message } of objects?.findings ?? [])
+    if (code === 'source.unreadable-file' && severity !== 'info')
+      io.err(`warning: ${escapeControlCharacters(`${origin?.file}: ${message}`)}\n`)
   const context = await buildQueryContext(io, flags, { objects })
   const collection = collectEvidence(
     context,

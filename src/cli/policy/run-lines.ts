@@ -1,6 +1,7 @@
 /** Runs a command on the lines of a directory: reads its files, reads objects only if those are needed, writes, and prints the result. */
 
 import { readFile } from 'node:fs/promises'
+import { decodeBytes } from '#base/decode-bytes'
 import { badArgument, undefinedOnError } from '#base/failure'
 import { isGlob } from '#base/glob'
 import { shellCommand } from '#base/shell-command'
@@ -141,7 +142,7 @@ async function snapshotsAmong(from: readonly string[] = []): Promise<readonly st
   const exports = await Promise.all(
     from
       .filter(isFile)
-      .map(async (path) => (/^\s*"?(?:uid|podIPs?)"?: /m.test(await readFile(path, 'utf8')) ? [path] : [])),
+      .map(async (path) => (/^\s*"?(?:uid|podIPs?)"?: /m.test(decodeBytes(await readFile(path))) ? [path] : [])),
   )
   return exports.flat()
 }

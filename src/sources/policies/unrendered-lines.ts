@@ -16,6 +16,7 @@ export function unrenderedDirectoriesOf(
       ...(by?.path === undefined ? [] : [join(repository.root, by.path)]),
     ]
     const directory = failure && directories.find((one) => isFile(join(one, accessFile)))
-    return failure === undefined || directory === undefined ? [] : { directory, reason: failure.reason }
+    if (failure === undefined || directory === undefined) return []
+    return { directory, reason: failure.file === undefined ? failure.reason : `${failure.file}: ${failure.reason}` }
   })
 }
