@@ -24,7 +24,7 @@ const releasedSchemas = readdirSync('test/recordings')
 /** The fields and values of the last release that have changed on purpose. */
 const announcedBreaks = [
   ...['decisions is gone', 'isRoutine', 'isUsual is gone', 'isBlocked', 'isBaseline', 'internetId'],
-  ...['isExpected is gone', 'isOnTrial is gone', 'family-possible', 'isFamily'],
+  ...['isExpected is gone', 'isOnTrial is gone', 'family-possible', 'isFamily', 'forwardedBy'],
 ]
 
 test.each(announcedBreaks)('the upgrade notes have the break "%s"', (text) => {

@@ -40,7 +40,10 @@ test('a new directory is created by the first decision, and the status follows t
   expect([first.code, readdirSync(root)]).toEqual([1, []])
   expect(await review('--allow', 'all')).toMatchObject({ code: 3, out: expect.stringMatching(/^UNKNOWN/) })
   const unseen = JSON.parse(first.out).items.filter(({ kind }) => kind === 'unseen')
-  const decisions = unseen.flatMap(({ id, decisions: verbs }) => [`--${verbs.at(-1)}`, id])
+  const decisions = unseen.flatMap(({ id, choices }) => [
+    `--${choices.some(({ verb }) => verb === 'deny') ? 'deny' : 'allow'}`,
+    id,
+  ])
   expect(await review(...decisions)).toMatchObject({ code: 0, out: expect.stringMatching(/^READY/) })
   expect((await review()).code).toBe(0)
   const audit = await runWords([
