@@ -338,7 +338,7 @@ test('the files are written although the record is gone, and their answers are n
   await button(page, 'Read again').click()
   await textOf(summary(page).locator('.bad-text')).toContain(copy)
   await button(page, 'Write files').click()
-  await textOf(summary(page)).toMatch(/^READY.*Wrote.*kubectl/s)
+  await textOf(summary(page)).toMatch(/^READY.*Wrote.*portolan policy apply/s)
   await textOf(summary((await open(review)).page)).toMatch(/^READY.*No file changes/s)
 })
 

@@ -7,6 +7,7 @@ import { tools } from '../../src/cli/mcp/tools'
 import { checkRepository } from '../../src/sources/repository/check-repository'
 import { openBroker } from '../broker/running-broker'
 import { pageWithChart, playPage } from '../docs/play-page'
+import { policiesOfApply } from '../support/printed-stream'
 import { describeLab } from './describe-lab'
 import { useRenderTools } from './repository-fixtures'
 import { clusterNames, layouts, recordOf, twoClusters } from './two-clusters'
@@ -190,10 +191,10 @@ describeLab('a repository with two clusters', () => {
   })
 
   test('the trial of the printed steps covers every started namespace', async () => {
-    const { close, run } = twoClusters()
+    const { close } = twoClusters()
     const { watch } = (await close('staging')).apply
-    const { out } = await run(`${/^portolan (.*) \|/.exec(watch[0])?.[1]} --from ./staging.yaml -o json`)
-    const namespaces = JSON.parse(out).items.map(({ metadata }) => metadata.namespace)
+    expect(watch).toEqual([expect.stringMatching(/^portolan policy apply .* --trial 7d/)])
+    const namespaces = (await policiesOfApply(watch[0])).map(({ metadata }) => metadata.namespace)
     expect(new Set(namespaces)).toEqual(new Set(['front', 'mail', 'tickets']))
   })
 
