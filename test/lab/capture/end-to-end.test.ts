@@ -141,7 +141,7 @@ describeLab('a cluster installed from the chart', () => {
     expect(await release.cli(['flows', '--port', '40000', '-o', 'wide'])).toContain(
       'TrafficPolicy default/db rule no-admin',
     )
-    expect(await release.cli(['status'])).toMatch(/^b +ok .* bpf +enforce +\d+ +0 +\d+s$/m)
+    expect(await release.cli(['status'])).toMatch(/^b +ok .* bpf +enforce +\d+ +0 +\d+ seconds?$/m)
   })
 
   test('generate adds no rule for denied UDP traffic, although its sender saw no failure', async () => {
