@@ -254,6 +254,7 @@ describeLab('policy verify', () => {
       'FailedToCreateEndpoint',
       'FailedToUpdateEndpoint',
       'FailedToUpdateEndpointSlices',
+      'IPAddressNotAllocated',
     ]
     const reports = await Promise.all([
       read('/api/v1/applied-review'),
