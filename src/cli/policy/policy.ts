@@ -8,6 +8,7 @@ const subcommands: Readonly<Record<string, () => Promise<AddCommand>>> = {
   allow: async () => (await import('./policy-lines')).addPolicyAllow,
   block: async () => (await import('./policy-lines')).addPolicyBlock,
   compile: async () => (await import('./policy-lines')).addPolicyCompile,
+  import: async () => (await import('./policy-import')).addPolicyImport,
   verify: async () => (await import('./policy-verify')).addPolicyVerify,
   trial: async () => (await import('./policy-trial')).addPolicyTrial,
   isolate: async () => (await import('./policy-isolate')).addPolicyIsolate,

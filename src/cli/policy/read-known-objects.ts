@@ -37,6 +37,14 @@ export async function readKnownObjects(
     flags.from !== undefined || selectsLiveCluster(flags)
       ? await readNamed()
       : ((await readManifests(directory, flags)) ?? (isRequired ? await readCluster() : undefined))
+  return knownObjectsAmong(io, flags, objects)
+}
+
+export async function knownObjectsAmong(
+  io: Io,
+  flags: ContextFlags,
+  objects: LoadedObjects | undefined,
+): Promise<KnownObjects> {
   // The workload that a line names can be in such a file.
   for (const { code, severity, origin, message } of objects?.findings ?? [])
     if (code === 'source.unreadable-file' && severity !== 'info')

@@ -53,13 +53,11 @@ export async function runLines(
   const { charts, download, values } = flags
   const reading = { charts, download, values, snapshots: await snapshotsAmong(flags.from) }
   tuneCompilerForDirectory(directory)
-  const place = directory === '.' ? '' : shellCommand` ${directory}`
-  const commandOf: LinesSetting['commandOf'] = (verb, [client, server]) =>
-    `${shellCommand`portolan policy ${verb} ${client} ${server}`}${place}`
+  const { today, commandOf, compileCommand } = settingOfDirectory(directory)
   const open = (allowedEnds?: readonly string[]): Promise<OpenedLines> =>
     openLines(directory, { ...reading, allowedEnds }).catch((error) => Promise.reject(withRepair(error, directory)))
   const runOn = (workspace: Workspace, objects: KnownObjects | undefined): LinesOutcome => {
-    const setting = { today: printDay(Date.now() * 1000), objects, commandOf }
+    const setting = { today, objects, commandOf }
     return choice === undefined ? compileSource(workspace, setting) : setLines(workspace, choice, setting)
   }
   const decide = async (opened: OpenedLines): Promise<LinesOutcome & Pick<OpenedLines, 'store'>> => {
@@ -93,7 +91,7 @@ export async function runLines(
     action,
     paths,
     commandOf,
-    compileCommand: `portolan policy compile${place}`,
+    compileCommand,
     deployment: isCheck || isDataFormat(flags.output) ? undefined : planEdits(edited, store, flags),
     lacksCodeOwner: warnings.some(({ kind }) => kind === 'converted') && guardsOnlyDecisions(store.repository.root),
   }
@@ -102,7 +100,18 @@ export async function runLines(
       ? printData({ ...report, [isCheck ? 'outdated' : 'written']: paths }, flags.output)
       : writeTerminal(layOutLines(report, layout), terminalStyle(io)),
   )
-  return ({ ready: 0, 'not-ready': 1, unknown: 3 } as const)[report.status]
+  return exitCodeOfLines[report.status]
+}
+
+export const exitCodeOfLines = { ready: 0, 'not-ready': 1, unknown: 3 } as const
+
+export function settingOfDirectory(directory: string): LinesSetting & Pick<LinesLayout, 'compileCommand'> {
+  const place = directory === '.' ? '' : shellCommand` ${directory}`
+  return {
+    today: printDay(Date.now() * 1000),
+    commandOf: (verb, [client, server]) => `${shellCommand`portolan policy ${verb} ${client} ${server}`}${place}`,
+    compileCommand: `portolan policy compile${place}`,
+  }
 }
 
 type OpenedLines = { readonly store: PolicyStore; readonly workspace: Workspace }
@@ -138,7 +147,7 @@ function choiceOfAction(
 }
 
 /** A file of `--from` is no manifest that the directory deploys if it is an export of a cluster. */
-async function snapshotsAmong(from: readonly string[] = []): Promise<readonly string[]> {
+export async function snapshotsAmong(from: readonly string[] = []): Promise<readonly string[]> {
   const exports = await Promise.all(
     from
       .filter(isFile)

@@ -7,7 +7,7 @@ import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
 import { directoryNamesOf, portableNameOf } from '#base/portable-name'
 import { joinWithLimit } from '#base/text'
-import { badRequest } from '#diagnosis/context/query-error'
+import { badRequest, QueryError } from '#diagnosis/context/query-error'
 import { parseManifestText } from '#objects/manifests/parse-text'
 import { parseDocument } from '#objects/manifests/text/parse-document'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
@@ -22,6 +22,7 @@ import {
   isNetworkPolicy,
   mayHavePolicy,
   namespaceOf,
+  selectsAllPods,
 } from './policy-manifest'
 import type { Homes, PlainDirectory, RenderedPolicy } from './rendering'
 
@@ -30,6 +31,16 @@ export type DirectoryListing = {
   readonly templated: readonly string[]
   readonly homes: Homes
   readonly doubts: readonly string[]
+}
+
+/** A command without `-n` can print `problem` alone. */
+export class NamespaceNeeded extends QueryError {
+  readonly problem: string
+  constructor(place: string) {
+    const problem = `${place}: the policy has no namespace; add metadata.namespace`
+    super('usage.bad-argument', `${problem}, or use -n`)
+    this.problem = problem
+  }
 }
 
 /** The policies of one subdirectory. `byNamespace` has those that name none under undefined. */
@@ -82,10 +93,7 @@ export function listPlainDirectory(
     for (const [named, objects] of folder.byNamespace) {
       const place = forced ?? named ?? usualNamespaceOf(folder)
       const unplaced = place === undefined && folder.path === '' && objects.find((one) => !isClusterWide(one))
-      if (unplaced)
-        throw badRequest(
-          `${root}${printOrigin(unplaced.origin)}: the policy has no namespace; add metadata.namespace, or use -n`,
-        )
+      if (unplaced) throw new NamespaceNeeded(root + printOrigin(unplaced.origin))
       const wide = named === undefined ? objects.filter(isClusterWide) : []
       const isWanted = place === namespace || (place !== undefined && scope === 'all')
       hasOthers ||= wide.length > 0 || (place ?? namespace) !== namespace
@@ -98,7 +106,8 @@ export function listPlainDirectory(
   const isApart =
     kustomization === undefined && ours.every((path) => path.startsWith(folder)) && (isNamed(folder) || hasOthers)
   const isNew = given.isOnly === false && kustomization === undefined && ours.length === 0 && folder === ''
-  const home = { directory: isNew ? `${portableNameOf(namespace)}/` : isApart ? folder : '', kustomization }
+  const usual = isNew ? `${portableNameOf(namespace)}/` : isApart ? folder : ''
+  const home = { directory: settledFolderOf(files, namespace, ownPolicies, given) ?? usual, kustomization }
   const skipped = (kustomization === undefined ? policies : [])
     .filter((object) => (namespaceOf(object) ?? namespace) === namespace)
     .flatMap(({ origin }) => doubtExtension(root + origin.file) ?? [])
@@ -108,6 +117,23 @@ export function listPlainDirectory(
     homes: { namespace: home, workloads: home },
     doubts: [...given.doubts, ...contents.doubts, ...new Set(skipped)],
   }
+}
+
+/** New policies go beside the default deny, so that whatever applies that applies them too. The first ones go beside their lines. */
+function settledFolderOf(
+  files: PolicyFiles,
+  namespace: string,
+  policies: readonly RawObject[],
+  { accessFolder }: PlainDirectory,
+): string | undefined {
+  const isGenerated = ({ value }: RawObject): boolean =>
+    recordOf(recordOf(value.metadata).labels)['app.kubernetes.io/managed-by'] === 'portolan'
+  const denying = policies.filter(selectsAllPods)
+  const own = denying.find(isGenerated)
+  if (own !== undefined) return directoryOf(own.origin.file)
+  if (policies.length === 0) return accessFolder
+  const [handwritten] = policies.some(isGenerated) ? [] : denying
+  return handwritten && outsideApplications(files, directoryOf(handwritten.origin.file), namespace, policies)
 }
 
 /**

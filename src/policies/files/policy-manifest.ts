@@ -30,6 +30,11 @@ export function enforcesGuarantee(object: RawObject): boolean {
   return isClusterWide(object) && guaranteeMark in recordOf(recordOf(object.value.metadata).annotations)
 }
 
+export function selectsAllPods({ value }: RawObject): boolean {
+  const { podSelector, endpointSelector } = recordOf(value.spec)
+  return JSON.stringify(podSelector ?? endpointSelector) === '{}'
+}
+
 export function namespaceOf(object: RawObject): string | undefined {
   const { namespace } = recordOf(object.value.metadata)
   return namespace && !isClusterWide(object) ? String(namespace) : undefined

@@ -95,6 +95,8 @@ export type PlainDirectory = Pick<
   | 'isOwnCluster'
 > & {
   readonly isOnly?: boolean
+  /** The folder of the access file that has the namespace's line. It is empty or ends with a slash. */
+  readonly accessFolder?: string | undefined
 }
 
 /**
@@ -117,8 +119,12 @@ export function predictRendering(
   const isDeleted = (path: string): boolean => files.get(path) === deletedFile && rendered.get(path) !== deletedFile
   const kept = policies.flatMap((policy) => {
     const { object, source, lock } = policy
-    if (isDeleted(object.origin.file)) return []
-    const edited = source && changed.get(object.origin.file)?.find((one) => idOf(one) === idOf(source))
+    const { file } = object.origin
+    if (isDeleted(file)) return []
+    const edited = source && changed.get(file)?.find((one) => idOf(one) === idOf(source))
+    // The file stays for its other objects.
+    if (source !== undefined && lock === undefined && edited === undefined && files.get(file) !== rendered.get(file))
+      return []
     if (source === undefined || edited === undefined) return policy
     const value = lock === undefined ? withVariables(edited, source, object).value : object.value
     return { ...policy, object: { ...object, value, origin: edited.origin } }

@@ -13,6 +13,7 @@ import type { KnownCluster, KnownObjects } from '#policies/source/lines-setting'
 import type { Workspace } from '#policies/store/workspace'
 import { whyUnwritable } from './choose-patterns'
 import { addressesOfCluster, platformLineOf, workloadFinderOf } from './describe-cluster'
+import { findSelectedWorkloads } from './selected-workloads'
 import { storeAccess } from './store-access'
 import { storedLinesOf } from './stored-lines'
 import { permitsOfPattern } from './write-pattern'
@@ -33,6 +34,7 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
       resolvePodAddresses: (pattern) => resolvePodAddresses(inventory, pattern),
       platformOf: (namespace) => platformLineOf(viewOf(assessment, namespace)),
       findWorkloads: workloadFinderOf(assessment),
+      findSelected: (pods) => findSelectedWorkloads(assessment, pods),
       addresses: () => addressesOfCluster(assessment),
       problemOfEnd: (end) => (inventory.byKey.size === 0 ? undefined : problemOfEnd(populationOf(assessment), end)),
       problemOfServer: (pattern) => problemOfServer(inventory, pattern),

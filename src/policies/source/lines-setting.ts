@@ -1,11 +1,13 @@
 /** What a command on the lines gets from its caller. Objects are read only if the files do not decide it. */
 
+import type { SelectedPods } from '#policies/access/access'
 import { checkFiles } from '#policies/check/check-files'
 import type { ObjectFacts } from '#policies/check/known-ends'
 import type { FilesClaim, FilesVerdict, TypedConnection } from '#policies/check/verdict'
 import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
 import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
+import type { WorkloadLine } from '#policies/store/lines/workload-line'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { Permit } from '#policies/store/permits'
 import type { AdoptedLines, Workspace } from '#policies/store/workspace'
@@ -22,9 +24,14 @@ export type LinesSetting = {
 /** Returns what the objects show about some files. */
 export type KnownObjects = (workspace: Workspace) => KnownCluster
 
+/** `isWhole` is false if some of its pods have other labels. */
+export type SelectedWorkload = { readonly workload: WorkloadLine; readonly isWhole: boolean }
+
 /** Everything that a write learns from a cluster. */
 export type KnownCluster = ObjectFacts & {
   readonly findWorkloads: WorkloadFinder
+  /** Returns the workloads that have a pod with these labels. */
+  readonly findSelected: (pods: SelectedPods) => readonly SelectedWorkload[]
   readonly addresses: () => Pick<PlatformLine, 'nodes' | 'apiServers'>
   readonly platformOf: (namespace: string) => PlatformLine
   /** Returns the pattern with a workload in place of the address of each of its pods. */

@@ -49,9 +49,18 @@ export function layOutLines(report: LinesReport, layout: LinesLayout): readonly 
       report.defaultDenies.map((one) => `all other ${one}`),
     ),
     ...field(isCheck ? 'Outdated' : 'Wrote', layout.paths),
-    ...report.conflicts.flatMap((conflict) => layOutConflict(conflict, layout)),
-    ...report.warnings.flatMap((warning) => layOutWarning(warning, layout)),
+    ...layOutFindings(report, layout),
     ...layOutNextStep(report, layout),
+  ]
+}
+
+export function layOutFindings(
+  { conflicts, warnings }: Pick<LinesReport, 'conflicts' | 'warnings'>,
+  layout: LinesLayout,
+): readonly Block[] {
+  return [
+    ...conflicts.flatMap((conflict) => layOutConflict(conflict, layout)),
+    ...warnings.flatMap((warning) => layOutWarning(warning, layout)),
   ]
 }
 

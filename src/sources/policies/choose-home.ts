@@ -2,7 +2,7 @@
 
 import { recordOf } from '#base/json'
 import type { RawObject } from '#objects/manifests/text/raw-object'
-import { namespaceOf } from '#policies/files/policy-manifest'
+import { namespaceOf, selectsAllPods } from '#policies/files/policy-manifest'
 import type { Home } from '#policies/files/rendering'
 import { dirname, join, relative } from '#system/paths'
 import { isWithin } from '../repository/boundary'
@@ -60,7 +60,7 @@ export function chooseSlot(
   )
   const users = [...applications, ...policies.flatMap(({ slot }) => (slot?.kind === 'component' ? [] : (slot ?? [])))]
   const hasDefaultDeny = (slot: Slot): boolean =>
-    policies.some((policy) => policy.slot === slot && selectsAll(policy.object))
+    policies.some((policy) => policy.slot === slot && selectsAllPods(policy.object))
   const hasOnlyPolicies = (slot: Slot): boolean =>
     policies.length > 0 && policies.every((policy) => policy.slot === slot) && !applications.includes(slot)
   const hasEverything = (slot: Slot): boolean =>
@@ -105,11 +105,6 @@ function slotsWith({ objects, slots }: Piece, isWanted: (object: RawObject) => b
 
 function includes(outer: Slot, inner: Slot | undefined): boolean {
   return inner !== undefined && (inner === outer || includes(outer, inner.parent))
-}
-
-function selectsAll({ value }: RawObject): boolean {
-  const { podSelector, endpointSelector } = recordOf(value.spec)
-  return JSON.stringify(podSelector ?? endpointSelector) === '{}'
 }
 
 function addsLabels({ spec = {}, parent }: Slot): boolean {

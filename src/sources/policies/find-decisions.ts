@@ -5,6 +5,7 @@ import { decodeEditable } from '#base/decode-bytes'
 import { badArgument, undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
+import { directoryOf } from '#policies/files/plain-home'
 import type { StoredFile, StoreEntry } from '#policies/store/decision-store'
 import { parseAccessOf, parseDecisionsOf } from '#policies/store/decision-store'
 import {
@@ -31,6 +32,8 @@ export type DecisionsFinder = {
   /** The file that gets new decisions: the nearest one that exists and is not shared, or else a new one. */
   readonly nearest: (search: DecisionsSearch) => StoredFile
   readonly all: (foreignDirectories: readonly string[]) => readonly StoreEntry[]
+  /** The folder of the access file that has a namespace's line, relative to the directory. It is empty or ends with a slash. */
+  readonly folderWithLine: (namespace: string) => string | undefined
   readonly atRoot: () => StoredFile
   /** True for a file that does not exist yet, although it can have a text. */
   readonly isDraft: (file: StoredFile) => boolean
@@ -91,6 +94,11 @@ export async function openDecisions(
         files: [...new Set(paths.filter(isReviewFile).map(decisionsPathOf))].map(read),
         misnamed: paths.filter(isMisnamedDecisionsFile),
       }
+    },
+    folderWithLine(namespace) {
+      // The command reports a broken file when it reads the lines.
+      const path = below.find((one) => undefinedOnError(() => parseAccessOf(read(one)))?.namespaces.includes(namespace))
+      return path && directoryOf(relative(directory, path))
     },
     atRoot: () => drafts.get(rootPath) ?? read(rootPath),
     isDraft: ({ path }) => drafts.has(path),

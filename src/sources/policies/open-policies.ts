@@ -292,7 +292,8 @@ function readView(
     }
   }
   if (plain instanceof Failure) throw plain
-  const input = { ...common, ...plain, directory: given, rendering: { ...found, ...scope, parse } }
+  const accessFolder = opened.decisions.folderWithLine(scope.namespace)
+  const input = { ...common, ...plain, directory: given, rendering: { ...found, ...scope, parse, accessFolder } }
   const { home, fallbacks } = placesOfDecisions(scope.namespace, input)
   const inDirectory = (folder: string): string => join(given, folder)
   const stored = withOtherFiles(

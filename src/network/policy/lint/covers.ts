@@ -9,7 +9,6 @@ import type {
   SubjectMatch,
 } from '#network/policy/rules/policy-rule'
 import type { LabelSelector, SelectorExpression } from '#objects/model/selector'
-import { isEmptySelector } from '../selector-text'
 
 /** Returns true only when coverage is certain in every cluster. */
 export function coversRule(outer: PolicyRule, inner: PolicyRule): boolean {
@@ -61,8 +60,14 @@ function coversPods(outer: Pods, inner: Pods): boolean {
 }
 
 function coversNamespaces(outer: NamespaceMatch, inner: NamespaceMatch): boolean {
-  if ('name' in outer) return 'name' in inner && outer.name === inner.name
-  return 'name' in inner ? isEmptySelector(outer.selector) : coversSelector(outer.selector, inner.selector)
+  if ('name' in outer && 'name' in inner) return outer.name === inner.name
+  return coversSelector(selectorOfNamespaces(outer), selectorOfNamespaces(inner))
+}
+
+/** The API server gives each namespace its name as a label. */
+function selectorOfNamespaces(match: NamespaceMatch): LabelSelector {
+  if ('selector' in match) return match.selector
+  return { matchLabels: { 'kubernetes.io/metadata.name': match.name }, matchExpressions: [] }
 }
 
 /** True when the inner selector implies every requirement of the outer one. */

@@ -5,7 +5,7 @@ import { groupBy } from '#base/group-by'
 import { dnsPort } from '#flows/identify-peer'
 import { textOfPeer } from '#network/policy/evaluate/peer-text'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { allowedBy } from '#policies/access/access-line'
+import { type AccessLine, allowedBy } from '#policies/access/access-line'
 import { isOfPortolan } from '#policies/access/access-of'
 import { beyond } from '#policies/access/beyond'
 import { type Assessed, isEditable, type NamespacePolicies, releaseOfPolicy } from '#policies/assessment/namespace-view'
@@ -85,7 +85,8 @@ function openItem(view: OpenRulesView, id: string, same: readonly [WideRule, ...
   // The ids of a review without files are for a later one that has them.
   const canRemove = release === undefined && (view.input.isApplied === true || isEditable(view, policy))
   const meta = policiesByName(view.context.cluster).get(name)?.meta
-  const isHandwritten = isUnlocked && meta !== undefined && !isOfPortolan(meta)
+  const isHandwritten =
+    isUnlocked && meta !== undefined && (!isOfPortolan(meta) || isOfLines(view, same, ({ by }) => by === 'adopted'))
   return {
     id,
     ...(opensOnlyDns(same[0]) ? { kind: 'fragile', section: 'wide' } : { kind: 'open', section: 'open' }),
@@ -109,12 +110,20 @@ function openItem(view: OpenRulesView, id: string, same: readonly [WideRule, ...
 }
 
 /** Whoever types a wide line has accepted its rules. `--allow` stores an acceptance besides, which reaches the cluster. */
-function isOfStatedLine({ decisions, parsed, namespace }: OpenRulesView, rules: readonly WideRule[]): boolean {
+function isOfStatedLine(view: OpenRulesView, rules: readonly WideRule[]): boolean {
   const ids = new Set(
-    decisions.patterns.flatMap(({ verb, id, isException }) => (verb === 'allow' && !isException ? id : [])),
+    view.decisions.patterns.flatMap(({ verb, id, isException }) => (verb === 'allow' && !isException ? id : [])),
   )
-  if (ids.size === 0) return false
+  return ids.size > 0 && isOfLines(view, rules, ({ id }) => ids.has(id))
+}
+
+/** True if the rules are compiled from the wanted lines. */
+function isOfLines(
+  { decisions, parsed, namespace }: OpenRulesView,
+  rules: readonly WideRule[],
+  isWanted: (line: AccessLine) => boolean,
+): boolean {
   const access = accessOfPaths({ parsed, namespace }, rules.flatMap(({ parts }) => parts).map(pathOfPart))
-  const stated = allowedBy(linesWithEndIn(decisions.access.lines, namespace).filter(({ id }) => ids.has(id)))
-  return access.length > 0 && !access.some(({ isHandwritten }) => isHandwritten) && beyond(access, stated).length === 0
+  const wanted = allowedBy(linesWithEndIn(decisions.access.lines, namespace).filter(isWanted))
+  return access.length > 0 && !access.some(({ isHandwritten }) => isHandwritten) && beyond(access, wanted).length === 0
 }

@@ -62,11 +62,20 @@ export function parseRow(
     verb,
     clients: wordsOf(ofClients, 'client'),
     servers: wordsOf(servers, 'server'),
-    ports: ports === undefined ? undefined : parseRowPorts(ports, fields.has('by') || fields.has('id'), place),
+    ports: ports === undefined ? undefined : parsePortsOfRow(ports, fields, place),
     fields,
   }
   rejectMistakes(row, place)
   return { row, remark }
+}
+
+/** Some plugins ignore `endPort`, so the list of an imported rule must not become a range. */
+function parsePortsOfRow(text: string, fields: Row['fields'], place: string): RowPorts {
+  const ports = parseRowPorts(text, fields.has('by') || fields.has('id'), place)
+  const listed = fields.get('by') === 'adopted' && !fields.has('id') ? parseRulePorts(text) : undefined
+  return listed !== undefined && listed.length > ports.list.length
+    ? { ...ports, text: printRowPorts(listed), list: listed }
+    : ports
 }
 
 /** A port with a name is more likely a mistake than a choice, unless Portolan has written the line. */
