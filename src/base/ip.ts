@@ -49,6 +49,11 @@ export function isSameIp(a: Ip, b: Ip): boolean {
 }
 
 /** Negative, zero or positive: IPv4 before IPv6, then by number. */
+export function isLoopbackIp(ip: Ip): boolean {
+  if (ip.family === 'ipv4') return (ip.words[0] ?? 0) >>> 24 === 127
+  return isSameIp(ip, { family: 'ipv6', words: [0, 0, 0, 1] })
+}
+
 export function compareIp(a: Ip, b: Ip): number {
   if (a.words.length !== b.words.length) return a.words.length - b.words.length
   for (let index = 0; index < a.words.length; index++) {

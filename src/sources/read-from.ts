@@ -8,7 +8,7 @@ import { compareText, joinWithLimit, pluralize } from '#base/text'
 import { type BuildOptions, buildCluster } from '#objects/manifests/build-cluster'
 import { type ParsedText, type ParseError, parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
-import { recognizeText } from '#objects/manifests/text/recognize-text'
+import { recognizeText, showsPolicies } from '#objects/manifests/text/recognize-text'
 import type { Cluster } from '#objects/model/cluster'
 import type { Gap } from '#objects/model/gap'
 import { isReviewFile } from '#policies/store/decisions'
@@ -213,6 +213,7 @@ function joinBundle(
     const message = `${failed.name} has an error of kubectl, and the bundle has no object from the cluster`
     texts.push({ value: [], findings: [], gaps: [{ reason: 'unreadable', message, hint: 'collect the bundle again' }] })
   }
+  texts.push(...unreadPoliciesAmong(files))
   for (const link of links) {
     const message = `${link} is a link to a file that was not read`
     texts.push({
@@ -223,6 +224,20 @@ function joinBundle(
   }
   if (collected !== undefined) return joinFiles(name, [...texts, collected])
   return joinFiles(name, texts, [...others, ...files.flatMap((file) => (isUsed(file) ? [] : file.name))])
+}
+
+/** A dump often has its policies twice, and then the objects count. */
+function unreadPoliciesAmong(files: Bundle<Member>['files']): readonly ParsedText[] {
+  const listing = files.find(({ content }) => content.hasUnreadPolicies)
+  const hasObjects = files.some(({ content }) => content.value.some(({ kind }) => kind.endsWith('NetworkPolicy')))
+  if (listing === undefined || hasObjects) return []
+  const gap: Gap = {
+    reason: 'unreadable',
+    kind: 'NetworkPolicy',
+    message: `${listing.name} lists policies, and does not have their objects`,
+    hint: 'export them with kubectl get -o yaml',
+  }
+  return [{ value: [], findings: [], gaps: [gap] }]
 }
 
 /** Reads the index of a `portolan collect` archive. `remedy` is given if its node state cannot be read from this place. */
@@ -261,7 +276,11 @@ function isEmptyList({ code, path }: Finding): boolean {
   return code === 'manifest.no-objects' && path === 'items'
 }
 
-type Member = ParsedText & { readonly isLikeObjects: boolean; readonly isErrorOutput?: boolean | undefined }
+type Member = ParsedText & {
+  readonly isLikeObjects: boolean
+  readonly isErrorOutput?: boolean | undefined
+  readonly hasUnreadPolicies?: boolean
+}
 
 function parseMember(read: FileContent, options: ReadOptions, progress: Progress): Member {
   const { name: file, decoded } = read
@@ -283,6 +302,7 @@ function parseMember(read: FileContent, options: ReadOptions, progress: Progress
     ...(refusal && leaveOut(file, refusal)),
     isLikeObjects,
     isErrorOutput: recognizeText(start)?.isError,
+    hasUnreadPolicies: value.length === 0 && showsPolicies(start),
   }
 }
 

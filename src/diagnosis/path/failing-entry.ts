@@ -2,7 +2,7 @@
 import type { Context } from '#diagnosis/context/context'
 import { describeFailingEntries, traceEntrance } from '#diagnosis/context/entrances/trace-entrance'
 import { statusOf } from '#diagnosis/context/report'
-import { behindEntrance } from '#network/policy/evaluate/entrance'
+import { behindEntrance, placeOfSource } from '#network/policy/evaluate/entrance'
 import type { PacketPath, PathQuery } from '#objects/model/path'
 
 /** Returns the usual path, unless it works and another one does not. */
@@ -13,8 +13,8 @@ export function followWorstEntry(
 ): PacketPath {
   const usual = walk(question)
   const { source, destination, port, protocol } = question
-  const isExternal = source.pod === undefined && source.node === undefined
-  if (behindEntrance(context.cluster, { ip: destination.ip, port }, protocol, isExternal).length === 0) return usual
+  const behind = behindEntrance(context.cluster, { ip: destination.ip, port }, protocol, placeOfSource(source))
+  if (behind.length === 0) return usual
   const traces = traceEntrance(context, question, walk)
   const statusOfPath = ({ request }: PacketPath): string => statusOf([request.verdict])
   const paths = [usual, ...traces.map(({ path }) => path)]

@@ -1,7 +1,7 @@
 /** Corrects the verdict of a path where IPVS differs from the iptables rules that stand in for it. */
 
-import { printIp } from '#base/ip'
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
+import { isTranslated, withLoopbackNodePort } from '#diagnosis/context/entrances/loopback-node-port'
 import { statusOf } from '#diagnosis/context/report'
 import { findDumpProblems } from '#diagnosis/drift/recognize-node'
 import type { DumpedRules } from '#network/kube-proxy/path/path-context'
@@ -24,11 +24,22 @@ const computedFinder = memoizePerContext(({ nodes: _nodes, ...context }) =>
 )
 
 export function followWithIpvs(context: Context, finder: PathFinder, question: PathQuery): PacketPath {
-  const path = finder.walk(question)
+  const walked = finder.walk(question)
+  const dumps = dumpsOnPath(context, walked.request)
+  const isIpvs = dumps.length === 0 ? context.environment.kubeProxyMode.value === 'ipvs' : dumps.some(usesIpvs)
+  const path = withLoopbackNodePort(context, question, walked, isIpvs)
+  if (path !== walked) return path
   const verdict = path.datapath === 'cilium' ? undefined : correctVerdict(context, finder, question, path.request)
   if (verdict === undefined) return path
   const { reply, ...rest } = path
   return { ...rest, request: { ...path.request, verdict }, ...(verdict.kind === 'unknown' && reply && { reply }) }
+}
+
+function dumpsOnPath(context: Context, { steps }: OneWayPath): readonly Dump[] {
+  return [...new Set(steps.flatMap(({ at }) => at.node ?? []))].flatMap((node): Dump | [] => {
+    const rules = dumpsOf(context).get(node)
+    return rules === undefined ? [] : { ...rules, node }
+  })
 }
 
 function correctVerdict(
@@ -37,19 +48,11 @@ function correctVerdict(
   question: PathQuery,
   leg: OneWayPath,
 ): Verdict | undefined {
-  const nodes = [...new Set(leg.steps.flatMap(({ at }) => at.node ?? []))]
-  const dumps = nodes.flatMap((node): Dump | [] => {
-    const rules = dumpsOf(context).get(node)
-    return rules === undefined ? [] : { ...rules, node }
-  })
-  const dump = dumps.findLast(usesIpvs)
+  const dump = dumpsOnPath(context, leg).findLast(usesIpvs)
   if (dump === undefined && context.environment.kubeProxyMode.value !== 'ipvs') return undefined
   if (leg.verdict.because[0].code === 'path.no-rule')
     return unknown(`in IPVS mode the node owns every ClusterIP, so its firewall decides; ${addDumps}`)
   if (statusOf([leg.verdict]) !== 'ok') return undefined
-  const isLoopback = printIp(question.destination.ip).startsWith('127.')
-  if (isLoopback && isTranslated(computedFinder(context).walk(question).request) && (dump || dumps.length === 0))
-    return rejected('kube-proxy in IPVS mode has no node ports on loopback addresses; use an address of the node')
   if (dump === undefined) return undefined
   const expected = computedFinder(context).walk({ ...question, isReplyWanted: false }).request
   const shouldFail = statusOf([expected.verdict]) === 'failed'
@@ -96,10 +99,6 @@ function usesIpvs(dump: Dump): boolean {
   return (
     hasIpvsTable(dump) || findDumpProblems({ ...dump, signs: new Set() }).some(({ code }) => code === 'ruleset.ipvs')
   )
-}
-
-function isTranslated({ steps }: OneWayPath): boolean {
-  return steps.some(({ packet }) => packet.destination !== steps[0]?.packet.destination)
 }
 
 function unknown(sentence: string): Verdict {

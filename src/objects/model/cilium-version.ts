@@ -59,7 +59,6 @@ export const ciliumCapabilities = {
   wildcardFrontends: '1.19',
   hybridDsrFlag: '1.19',
   affinityAndRangesAlwaysOn: '1.19',
-  externalIpsBesideKubeProxy: '1.19',
   ipv6ServiceLoopback: '1.19',
   externalIpSourceRanges: '1.20',
   preferSameNodeAndZone: '1.20',

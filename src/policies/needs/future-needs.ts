@@ -4,10 +4,10 @@ import { groupBy } from '#base/group-by'
 import { parseIp, printIp } from '#base/ip'
 import { prefixOf, printPrefix } from '#base/prefix'
 import { pluralize } from '#base/text'
-import { metadataProxyNamed, metadataServer } from '#diagnosis/context/platform/address-rules'
 import { classifyAddress } from '#flows/address'
 import { type AddressIdentity, isLinkLocal } from '#flows/identify-peer'
 import { printDay } from '#flows/instant'
+import { metadataProxyNamed, metadataServer } from '#objects/model/address-rules'
 import { isPing } from '#policies/access/access'
 import type { ObservedConnection } from '#policies/record/gather-flows'
 import type { Traffic } from '#policies/record/traffic'
@@ -34,7 +34,7 @@ import {
   rulesOfUse,
   type Use,
 } from './need'
-import { addNodeUses } from './node-needs'
+import { addNodeUses, presentNodes } from './node-needs'
 import { usesAt } from './other-peers'
 import { addPortRanges, addPortRangesOfVisitors } from './port-ranges'
 import type { NeedSources } from './recorded-needs'
@@ -96,18 +96,27 @@ function judgeAsAddress(sources: NeedSources, need: NeedDraft): void {
 }
 
 /**
- * Marks a call to the metadata address as unknown if the cluster has a proxy for it.
+ * Adds the calls to a proxy of the metadata address, if the cluster has one.
  * A proxy on the node redirects the call before a policy applies. Only a flow with its backend shows where to.
  */
-function noteInterception({ evaluator: { index, policyIndex } }: NeedSources, need: NeedDraft): void {
+function noteInterception(sources: NeedSources, need: NeedDraft): void {
+  const { index, policyIndex } = sources.evaluator
   if (policyIndex.semantics.hasEntities || need.port !== metadataServer.port) return
   if (!need.uses.some((use) => recordedAddressOf(use) === metadataServer.address)) return
-  const proxy = index.workloads.find(
-    ({ name, isHostNetwork }) => isHostNetwork && metadataProxyNamed(name) !== undefined,
-  )
-  if (proxy === undefined) return
-  const why = `${proxy.namespace}/${proxy.name} redirects it to a port that the flows do not show; allow that port by hand`
-  need.unevaluated ??= { kind: 'unknown', why }
+  const [found] = index.workloads.flatMap(({ namespace, name, isHostNetwork }) => {
+    const proxy = isHostNetwork ? metadataProxyNamed(name) : undefined
+    return proxy === undefined ? [] : { ...proxy, title: `${namespace}/${name}` }
+  })
+  if (found === undefined) return
+  const { title, address, port } = found
+  const listeners =
+    address === undefined ? presentNodes(index, metadataServer.address) : [{ kind: 'address', address } as const]
+  need.redirect = {
+    why: `${title} redirects it, by default to port ${port} of ${address ?? 'the client’s node'}; allow that port too`,
+    uses: listeners
+      .flatMap((listener) => usesAt(sources, need, listener))
+      .map((use) => ({ ...use, pair: { ...use.pair, port } })),
+  }
 }
 
 function byAddress(needs: readonly NeedDraft[]): ReadonlyMap<string, readonly ObservedConnection[]> {

@@ -141,6 +141,8 @@ export type NeedDraft = {
   /** Zero if it was not recorded. */
   lastSeen: Instant
   unevaluated?: Unevaluated
+  /** A proxy on the node may get the call before a policy applies. `uses` are empty if its address is not known. */
+  redirect?: { readonly why: string; readonly uses: readonly Use[] }
   bundle?: NeedBundle
   /** Set if an end is in a stated or an offered group. */
   groupCall?: GroupCall

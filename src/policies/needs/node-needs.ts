@@ -7,6 +7,7 @@ import { pluralize } from '#base/text'
 import type { DirectoryIndex } from '#flows/directory'
 import { type AddressIdentity, type HostIdentity, isLinkLocal } from '#flows/identify-peer'
 import { parseInstant } from '#flows/instant'
+import { metadataServer } from '#objects/model/address-rules'
 import type { ObservedConnection } from '#policies/record/gather-flows'
 import { dayMicros } from '#policies/record/traffic'
 import { networkOf, wideningToNetworks } from './address-ranges'
@@ -27,7 +28,9 @@ export function addNodeUses(sources: NeedSources, needs: readonly NeedDraft[]): 
     if (peer === undefined) continue
     if (hasEntities) {
       // Cilium treats a link-local address as the host or as a CIDR, depending on its device settings.
-      if (peer.kind === 'address' && isLinkLocal(peer.address) && !view?.lacksEntityRules)
+      // No node has the metadata address on a device.
+      const mayBeHost = isLinkLocal(peer.address) && peer.address !== metadataServer.address
+      if (peer.kind === 'address' && mayBeHost && !view?.lacksEntityRules)
         need.uses.push(...usesAt(sources, need, hostAt(peer.address, fact?.own.pod?.nodeName ?? null)))
     } else if (peer.kind === 'host') addOtherNodes(sources, need, facts, peer.address)
     else if (need.source.owner === undefined) addOtherGateways(sources, need, peer.address)

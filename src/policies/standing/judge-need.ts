@@ -14,7 +14,7 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { isFromManifest } from '#objects/model/pod'
 import { directions, isPing } from '#policies/access/access'
-import { type Need, rulesOfUse } from '#policies/needs/need'
+import { type Need, pairBetween, rulesOfUse, type Use } from '#policies/needs/need'
 import { refusedLookupsOf } from './judge-lookups'
 import type { ClassifiedUse, Judging } from './judging'
 
@@ -52,6 +52,20 @@ const probed: NeedVerdict = { ...allowed, kind: 'exempt', why: 'no policy filter
  * Other `uses` than its own can give the pods other labels, such as those of the next release.
  */
 export function judgeNeed(sources: Judging, need: Need, uses = sources.usesOf(need)): NeedVerdict {
+  const verdict = judgeAsCalled(sources, need, uses)
+  const { redirect } = need
+  // A denied address needs its rule in any case, and the review offers that first.
+  if (redirect === undefined || verdict.kind !== 'allowed') return verdict
+  const isAllowed = ({ pair }: Use): boolean =>
+    evaluateEndpointPair(
+      sources.evaluator,
+      pairBetween(sources.classify(pair.source), sources.classify(pair.target), pair),
+    ) === undefined
+  const isSettled = redirect.uses.length > 0 && redirect.uses.every(isAllowed)
+  return isSettled ? verdict : { ...verdict, kind: 'unknown', why: redirect.why }
+}
+
+function judgeAsCalled(sources: Judging, need: Need, uses: readonly ClassifiedUse[]): NeedVerdict {
   const { unevaluated } = need
   const obstacles: Obstacle[] = []
   let [isDenied, isPartlyAllowed] = [false, false]

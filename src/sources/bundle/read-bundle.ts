@@ -3,7 +3,7 @@
 import { decodeBytes } from '#base/decode-bytes'
 import { Failure } from '#base/failure'
 import { compareText } from '#base/text'
-import { recognizeText } from '#objects/manifests/text/recognize-text'
+import { recognizeText, showsPolicies } from '#objects/manifests/text/recognize-text'
 import { basename } from '#system/paths'
 import { archiveIndexName } from '../collect-archive'
 import { unpackedHead } from '../decode-text'
@@ -66,7 +66,7 @@ export async function readBundle<T>(
       const { head = Buffer.alloc(0), whole, close } = bytes ? await peek(bytes, headBytes) : {}
       const start = decodeBytes(unpackedHead(head))
       const isGuess = !isGzip(head) && !/\b(?:uid|resourceVersion)"?:/.test(start)
-      if (objectsStart.test(start) || recognizeText(start)?.isError)
+      if (objectsStart.test(start) || recognizeText(start)?.isError || showsPolicies(start))
         files.push({ name, isGuess, content: parse(await read(whole)) })
       else others.push(name)
       await close?.()

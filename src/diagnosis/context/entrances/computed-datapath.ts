@@ -10,11 +10,14 @@ import type { Datapath } from '../environment/detect-environment'
 import { slicesOf } from '../environment/endpoint-slices'
 import { ciliumOptions, proxySettings } from '../environment/engine-settings'
 import { preparedPoliciesOf } from '../prepared-policies'
+import { withLoopbackNodePort } from './loopback-node-port'
 
 export function walkComputed(context: Context, datapath: Datapath, question: PathQuery): PacketPath {
-  return datapath === 'cilium'
-    ? findCiliumPath(sharedCiliumNetwork(context), question)
-    : findKubeProxyPath(kubeProxyOf(context), question)
+  const path =
+    datapath === 'cilium'
+      ? findCiliumPath(sharedCiliumNetwork(context), question)
+      : findKubeProxyPath(kubeProxyOf(context), question)
+  return withLoopbackNodePort(context, question, path, context.environment.kubeProxyMode.value === 'ipvs')
 }
 
 export function kubeProxySettings(context: Context, datapath: PathSettings['datapath']): PathSettings {

@@ -41,7 +41,7 @@ function entryNodesOf(
   if ((source.pod ?? source.node ?? entryNode) !== undefined) return []
   const address = printIp(destination.ip)
   if ([...cluster.nodes.values()].some((node) => nodeIps(node).includes(address))) return []
-  const [behind] = behindEntrance(cluster, { ip: destination.ip, port }, protocol, true)
+  const [behind] = behindEntrance(cluster, { ip: destination.ip, port }, protocol, 'outside')
   if (behind?.kind !== 'service') return []
   const { meta, externalTrafficPolicy } = behind.service
   const serving = new Set(

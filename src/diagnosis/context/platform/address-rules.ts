@@ -1,37 +1,16 @@
-/** What a platform does to a pod's call to an address, before any policy sees it. Every verdict reads these rows. */
+/** Applies a platform's redirects and exemptions to a pod's call to an address. Every verdict passes through here. */
 
 import { type Ip, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { Endpoint, EndpointConnection } from '#network/policy/evaluate/endpoint'
 import { isOnHost, nodeNameOf } from '#network/policy/evaluate/endpoint-facts'
 import type { DirectionResult, PolicyResult } from '#network/policy/evaluate/result'
+import { type MetadataProxy, metadataProxyNamed, metadataServer } from '#objects/model/address-rules'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
 import type { Context } from '../context'
 import { preparedPoliciesOf } from '../prepared-policies'
 import { unfilteredIpv4EgressOf } from './unfiltered-traffic'
-
-export const metadataServer = { address: '169.254.169.254', port: 80 } as const
-
-/** Without an `address`, the proxy listens on that of its node. A flag can change the port. */
-type MetadataProxy = { readonly name: string; readonly address?: string; readonly port: number }
-
-/** Each adds a DNAT rule to the node. Cilium applies its policies earlier, and sees the metadata address. */
-const metadataProxies: readonly MetadataProxy[] = [
-  // The page on Workload Identity in GKE's documentation, for 1.21 and later
-  { name: 'gke-metadata-server', address: '169.254.169.252', port: 988 },
-  // iptables/iptables.go of jtblin/kube2iam, 0c7b5505
-  { name: 'kube2iam', port: 8181 },
-  // deploy/agent.yaml of uswitch/kiam, 019a1d96
-  { name: 'kiam', port: 8181 },
-  // The node agent of Azure's AAD Pod Identity
-  { name: 'nmi', address: '127.0.0.1', port: 2579 },
-]
-
-/** Only its name shows what a workload on the host network is, so a proxy makes a verdict unknown, and never decides it. */
-export function metadataProxyNamed(workload: string): MetadataProxy | undefined {
-  return metadataProxies.find(({ name }) => `-${workload}-`.includes(`-${name}-`))
-}
 
 type RunningProxy = MetadataProxy & { readonly title: string }
 

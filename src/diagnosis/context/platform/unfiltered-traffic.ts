@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import { isTerminated } from '#network/policy/evaluate/endpoint-facts'
+import { unfilteredIpv4Egress } from '#objects/model/address-rules'
 import type { Cluster } from '#objects/model/cluster'
 import { completenessOf } from '#objects/model/completeness'
 import type { ClusterNode } from '#objects/model/node'
@@ -117,19 +118,16 @@ function isEnforcedOnlyBy(cluster: Cluster, name: 'calico' | 'aws-policy-agent')
   return enforcement.kind === 'enforced' && enforcement.agents.every(({ agent }) => agent === name)
 }
 
-/**
- * In an IPv6 cluster of EKS, each pod has a second interface for IPv4 egress, which no policy filters
- * (the README of aws-network-policy-agent 1.4.1, and amazon-vpc-cni-k8s b52188387).
- */
 export const unfilteredIpv4EgressOf = memoize((cluster: Cluster): Unfiltered | undefined => {
-  const hasInterface = agentsOf(cluster, 'aws-node').some(
-    ({ args }) => flagValueOf(args, 'enable-ipv6') === 'true' && flagValueOf(args, 'enable-v4-egress') !== 'false',
+  const { agent, policyAgent, flagOn, flagOff, variable } = unfilteredIpv4Egress
+  const hasInterface = agentsOf(cluster, agent).some(
+    ({ args }) => flagValueOf(args, flagOn) === 'true' && flagValueOf(args, flagOff) !== 'false',
   )
-  if (!hasInterface || !isEnforcedOnlyBy(cluster, 'aws-policy-agent')) return undefined
+  if (!hasInterface || !isEnforcedOnlyBy(cluster, policyAgent)) return undefined
   return {
     answer: 'unknown',
-    reason: 'no policy filters the IPv4 egress of pods in this IPv6 cluster, unless ENABLE_V4_EGRESS is false',
-    fix: 'set ENABLE_V4_EGRESS=false in the DaemonSet aws-node, and restart the pods',
+    reason: `no policy filters the IPv4 egress of pods in this IPv6 cluster, unless ${variable} is false`,
+    fix: `set ${variable}=false in the DaemonSet ${agent}, and restart the pods`,
   }
 })
 

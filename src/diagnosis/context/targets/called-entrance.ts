@@ -1,8 +1,8 @@
 /** Finds the node port, external IP, load balancer or host port that a target means. */
-import { parseIp } from '#base/ip'
+import { isLoopbackIp, parseIp } from '#base/ip'
 import type { Endpoint, Entrance } from '#network/policy/evaluate/endpoint'
-import { addressOf, familiesOf } from '#network/policy/evaluate/endpoint-facts'
-import { type BehindEntrance, behindEntrance } from '#network/policy/evaluate/entrance'
+import { addressOf, familiesOf, isOnHost } from '#network/policy/evaluate/endpoint-facts'
+import { type BehindEntrance, behindEntrance, type ClientPlace } from '#network/policy/evaluate/entrance'
 import type { Cluster } from '#objects/model/cluster'
 import type { Service } from '#objects/model/service'
 import type { PolicyTarget } from './resolve-target'
@@ -25,18 +25,26 @@ export function calledEntrances(
 ): readonly CalledEntrance[] {
   const written = parseIp(text)
   const families = sources.flatMap((source) => familiesOf(cluster, source))
-  const isExternal = sources.length > 0 && sources.every(({ kind }) => kind === 'address')
+  const place = placeOf(sources)
   const at = (entrance: Entrance): readonly CalledEntrance[] =>
-    behindEntrance(cluster, entrance, protocol, isExternal).map((behind) => ({ ...behind, entrance }))
+    behindEntrance(cluster, entrance, protocol, place).map((behind) => ({ ...behind, entrance }))
   if (target.kind === 'parties') {
     const { endpoint } = target.endpoints[0]
-    const ip = endpoint.kind === 'node' ? (written ?? addressOf(cluster, endpoint, families[0])) : undefined
+    const isOfNode = endpoint.kind === 'node' || (written !== undefined && isLoopbackIp(written))
+    const ip = isOfNode ? (written ?? addressOf(cluster, endpoint, families[0])) : undefined
     return ip === undefined || !/^\d+$/.test(port ?? '') ? [] : at({ ip, port: Number(port) })
   }
   // A client outside the cluster rarely has a route to a ClusterIP, so the name of a Service means its load balancer.
-  const balancers = isExternal ? target.service.loadBalancerIngress.flatMap(({ ip }) => parseIp(ip ?? '') ?? []) : []
+  const balancers =
+    place === 'outside' ? target.service.loadBalancerIngress.flatMap(({ ip }) => parseIp(ip ?? '') ?? []) : []
   const ip = written ?? balancers.find(({ family }) => families.includes(family))
   return ip === undefined ? [] : portsMeant(target.service, port).flatMap((number) => at({ ip, port: number }))
+}
+
+function placeOf(sources: readonly Endpoint[]): ClientPlace {
+  if (sources.length === 0) return 'pod'
+  if (sources.every(({ kind }) => kind === 'address')) return 'outside'
+  return sources.every(isOnHost) ? 'host' : 'pod'
 }
 
 function portsMeant({ ports }: Service, port: string | undefined): readonly number[] {

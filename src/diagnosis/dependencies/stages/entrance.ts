@@ -16,7 +16,8 @@ export function resolveEntrance(context: Context, progress: Progress): Progress 
   if (entrance === undefined || ready === undefined) return progress
   const calls = entranceSources(client).map((source): EntranceCall => ({ source, entrance, protocol: ready.protocol }))
   // The rules of `check` have the causes and the fixes for external clients.
-  const [reason] = client.kind === 'workload' ? calls.flatMap((call) => whyNotForwarded(context, call) ?? []) : []
+  const inside = calls.filter(({ source }) => source.kind !== 'address')
+  const [reason] = inside.flatMap((call) => whyNotForwarded(context, call) ?? [])
   if (reason !== undefined) return { ...progress, outcome: { kind: 'not-forwarded', reason } }
   const reached = results.filter(({ endpoint }) => calls.some((call) => mayReachBackend(context, call, endpoint)))
   return reached.length === 0 ? progress : { ...progress, results: reached }

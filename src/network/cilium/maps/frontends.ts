@@ -3,6 +3,7 @@
 import { type Family, familyOf, type Ip, isSameIp, parseIp, printIp } from '#base/ip'
 import { containsIp, type Prefix, parsePrefix } from '#base/prefix'
 import type { ServicePortPlan } from '#network/services/plan/service-plan'
+import { precedesKubeProxy } from '#objects/model/address-rules'
 import { ciliumSupports } from '#objects/model/cilium-version'
 import type { DatapathSettings } from './datapath-settings'
 import type { NodeContext } from './node-context'
@@ -44,8 +45,7 @@ export function frontendsOf(
     return at('LoadBalancer', text, `status.loadBalancer.ingress[${place}].ip`)
   })
   if (!settings.replacesKubeProxy) {
-    // Only node ports are left to kube-proxy (convertService in pkg/loadbalancer/reflectors/conversions.go, 018279f0).
-    const hasExternal = ciliumSupports(settings.policy.version, 'externalIpsBesideKubeProxy')
+    const hasExternal = precedesKubeProxy(settings.policy.version)
     return wanted(plan, settings, hasExternal ? [...cluster, ...external, ...balancers] : cluster)
   }
   const nodePorts = (nodePort === 0 ? [] : [unspecifiedAddress(familyOf(clusterIP)), ...nodeIps]).map(
@@ -82,11 +82,6 @@ function wanted(
 
 export function isInNodePortRange({ nodePorts }: DatapathSettings, port: number): boolean {
   return port >= nodePorts.from && port <= nodePorts.to
-}
-
-export function isLoopback(ip: Ip): boolean {
-  if (ip.family === 'ipv4') return (ip.words[0] ?? 0) >>> 24 === 127
-  return isSameIp(ip, { family: 'ipv6', words: [0, 0, 0, 1] })
 }
 
 export function unspecifiedAddress(family: Family): Ip {

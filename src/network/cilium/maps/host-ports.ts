@@ -1,6 +1,6 @@
 /** Host ports of the node's pods as frontends. Mirrors pkg/k8s/watchers/pod.go, Cilium 1.16 to 1.19. */
-import { type Family, type Ip, isSameIp, parseIp } from '#base/ip'
-import { isInNodePortRange, isLoopback, nodePortIps, unspecifiedAddress } from './frontends'
+import { type Family, type Ip, isLoopbackIp, isSameIp, parseIp } from '#base/ip'
+import { isInNodePortRange, nodePortIps, unspecifiedAddress } from './frontends'
 import type { LoadBalancerMaps, NewFrontend } from './lb-rows'
 import { entrySourceOf } from './map-source'
 import type { NodeContext, PodEndpoint } from './node-context'
@@ -19,7 +19,7 @@ function ofPod(context: NodeContext, lb: LoadBalancerMaps, { pod, ips }: PodEndp
       const path = `spec.containers[${container}].ports[${index}].hostPort`
       const source = entrySourceOf('services', pod.meta, { path })
       const bound = parseIp(hostIP)
-      const loopback = bound !== undefined && isLoopback(bound) ? serviceFlags.loopback : 0
+      const loopback = bound !== undefined && isLoopbackIp(bound) ? serviceFlags.loopback : 0
       return ips.flatMap(({ ip }) => {
         const backend = lb.addBackend({ ip, port: containerPort, protocol, state: 'active', source })
         return hostAddresses(context, ip.family, bound).map((address): NewFrontend => {
@@ -48,5 +48,5 @@ function hostAddresses(context: NodeContext, family: Family, hostIp: Ip | undefi
   if (hostIp === undefined || isSameIp(hostIp, unspecifiedAddress(hostIp.family)))
     return [unspecifiedAddress(family), ...nodePortIps(context, family)]
   if (hostIp.family !== family) return []
-  return [isLoopback(hostIp) ? unspecifiedAddress(family) : hostIp]
+  return [isLoopbackIp(hostIp) ? unspecifiedAddress(family) : hostIp]
 }

@@ -52,3 +52,16 @@ const sorts = [
     message: 'it is a web page (HTML) or XML, not objects; check the download URL, which may require a login',
   },
 ] as const
+
+/** How a table, a description, a list without kinds and Cilium's own listing show the pods that a policy selects. */
+const signsOfPolicies = [
+  /^(?:NAMESPACE +)?NAME +POD-SELECTOR /m,
+  /^Name: {2,}\S[\s\S]*^ +(?:PodSelector|Endpoint Selector):/m,
+  /^\W*items"?:[\s\S]*\b(?:pod|endpoint)Selector"?:/m,
+  /^\[\s*\{\s*"endpointSelector":/m,
+]
+
+/** Whether the output of a command lists policies, in a form that is not their objects. */
+export function showsPolicies(text: string): boolean {
+  return signsOfPolicies.some((sign) => sign.test(text))
+}

@@ -3,10 +3,10 @@
  * Cilium 1.16 to 1.19.
  */
 
-import { type Ip, isSameIp } from '#base/ip'
+import { type Ip, isLoopbackIp, isSameIp } from '#base/ip'
 import { protocolNumbers } from '#base/ip-protocols'
 import { identityScopeOf, reservedIdentityNumbers } from '#network/cilium/identities/numbers'
-import { isInNodePortRange, isLoopback } from '#network/cilium/maps/frontends'
+import { isInNodePortRange } from '#network/cilium/maps/frontends'
 import type { ServiceRow } from '#network/cilium/maps/lb-rows'
 import { serviceFlags } from '#network/cilium/maps/service-flags'
 import { ciliumSupports } from '#objects/model/cilium-version'
@@ -73,12 +73,12 @@ export function findServiceAtSocket(
   const isNodePort = isInNodePortRange(net.settings, packet.port)
   const { row, lookup } = node.ipcache(packet.destination)
   const identity = row?.identity ?? reservedIdentityNumbers.world
-  const isOwn = identity === reservedIdentityNumbers.host || (isHost && isLoopback(packet.destination))
+  const isOwn = identity === reservedIdentityNumbers.host || (isHost && isLoopbackIp(packet.destination))
   if (!isOwn && !(isNodePort && isRemoteNode(identity))) return direct
   const any: Ip = { family: packet.destination.family, words: packet.destination.words.map(() => 0) }
   const wild = findByKey(node, { ip: any, port: packet.port, protocol: protocolNumbers[packet.protocol] }, true)
   const isLoopbackOnly = wild.row?.type === 'HostPort' && hasFlag(wild.row, serviceFlags.loopback)
-  if (isLoopbackOnly && !isLoopback(packet.destination)) return direct
+  if (isLoopbackOnly && !isLoopbackIp(packet.destination)) return direct
   return { ...wild, lookups: [...direct.lookups, lookup, ...wild.lookups] }
 }
 
@@ -101,7 +101,7 @@ export function whyRedirectIsSkipped(
 
 /** Socket LB skips external IPs that do not belong to this host (CVE-2020-8554). */
 export function isSkippedAtSocket(node: NodeTables, row: ServiceRow, { destination }: FlowPacket): boolean {
-  const isHostPort = hasFlag(row, serviceFlags.hostPort) && !isLoopback(destination)
+  const isHostPort = hasFlag(row, serviceFlags.hostPort) && !isLoopbackIp(destination)
   if (!hasFlag(row, serviceFlags.externalIps) && !isHostPort) return false
   return node.ipcache(destination).row?.identity !== reservedIdentityNumbers.host
 }
