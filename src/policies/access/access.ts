@@ -130,3 +130,8 @@ export function accessPort(protocol: string, port: number | string): AccessPort 
 export const directions = ['ingress', 'egress'] as const
 
 export const isPing = ({ protocol }: { readonly protocol: string }): boolean => protocol.startsWith('ICMP')
+
+/** An end outside the cluster has no policies, so any other set has rules in one direction only. */
+export function isBetweenPods({ clients, servers }: AccessSet): boolean {
+  return [clients, servers].every((ends) => ends.some(({ kind }) => kind === 'pods'))
+}

@@ -201,3 +201,7 @@ export function removableObstacles(
   const editable = obstacles.length === 0 ? [] : editableDirections(assessed, need)
   return obstacles.filter(({ direction }) => editable.includes(direction))
 }
+
+export function heldNamespacesOf(assessment: ClusterAssessment): readonly string[] {
+  return [...assessment.workspace.keys()].filter((namespace) => isHeld(assessment, namespace))
+}

@@ -100,7 +100,7 @@ function isEveryPeer(end: AccessEnd): boolean {
 }
 
 /** A name has none, because an exception would end when the name moves. The objects show when a node or the API server moves. */
-function addressesToLeaveOut(view: Assessed, need: Need): readonly Prefix[] {
+export function addressesToLeaveOut(view: Assessed, need: Need): readonly Prefix[] {
   return sides.flatMap((side) => {
     const { owner, key, kind } = need[side]
     const ip = owner === undefined ? parseIp(key) : undefined

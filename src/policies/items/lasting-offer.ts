@@ -1,12 +1,15 @@
 /** The second id of an item about single addresses, which writes a rule that holds when those addresses change. */
 
+import type { Prefix } from '#base/prefix'
+import { printPrefix } from '#base/prefix'
+import { subtractPrefixes } from '#base/subtract-prefixes'
 import { canAllowName, policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import type { PeerMatch } from '#network/policy/rules/policy-rule'
+import type { AddressBlock } from '#policies/access/access'
 import { lastingRangeOf } from '#policies/needs/lasting-range'
 import { type Need, portTitle } from '#policies/needs/need'
 import type { ItemKind } from '#policies/store/item-id'
 import { itemId } from '#policies/store/item-id'
-import { isWrittenFor } from './allowed-parts'
 import { choice } from './choices'
 import { type ListedItem, withOnlyId } from './item'
 import type { JoinedItems } from './join-items'
@@ -60,4 +63,9 @@ export function isOfLastingRule({ widening }: LastingRule, peer: PeerMatch): boo
   const prefix = prefixOf(peer)
   if (widening?.peer?.kind !== 'ranges') return prefix === undefined
   return prefix !== undefined && widening.peer.blocks.some((block) => isWrittenFor(block, prefix))
+}
+
+/** True if a rule for the block has this range. Where a plugin shares an `except` between rules, it has the ranges around that. */
+function isWrittenFor({ cidr, except }: AddressBlock, prefix: Prefix): boolean {
+  return [cidr, ...subtractPrefixes(cidr, except)].some((one) => printPrefix(one) === printPrefix(prefix))
 }

@@ -15,7 +15,8 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import type { CompiledPolicy, Direction, PeerMatch, PolicyRule, PortMatch } from '#network/policy/rules/policy-rule'
-import type { Assessed } from '#policies/assessment/namespace-view'
+import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
+import { editableDirections } from '#policies/assessment/namespace-view'
 import type { Need } from '#policies/needs/need'
 import { isGuessed, ownersOf } from '#policies/needs/need'
 import { hopOf, nextPair } from '#policies/standing/judge-need'
@@ -154,4 +155,10 @@ export function addressRangeOf(peer: PeerMatch): Prefix | undefined {
 
 export function distinct(parts: readonly RulePart[]): readonly RulePart[] {
   return [...new Map(parts.map((part) => [keyOfPart(part), part])).values()]
+}
+
+/** Returns the narrowest parts of the rules that admit these connections, at each end that a decision may edit. */
+export function partsAdmitting(view: Judging & EditScope, connections: readonly Need[]): readonly RulePart[] {
+  const rules = connections.flatMap((need) => rulesToClose(view, need, editableDirections(view, need)))
+  return narrowestOf(rules.flatMap(({ matched }) => matched))
 }

@@ -14,11 +14,10 @@ import { linesOfWait } from '#policies/decisions/stored-ends'
 import { type End, homeOf, isCurrent, isPrediction, keyOfNeed, type Need, workloadEnd } from '#policies/needs/need'
 import { selectionOf } from '#policies/record/select-pods'
 import { linesOfComments } from '#policies/store/upgrade/lines-of-comments'
-import { partsOfAllowed } from './allowed-parts'
 import { closableParts, closesOneEnd } from './closable-parts'
 import type { Item, RulePart } from './item'
 import { accessOfParts, partsOfAccess } from './part-access'
-import { keyOfPart, partsOf, rulesToClose } from './rule-parts'
+import { keyOfPart, partsAdmitting, partsOf, rulesToClose } from './rule-parts'
 import { teamOf } from './teams'
 
 /** Returns the rules that only these connections use. They are not enough if a pattern or the rule for another server admits one. */
@@ -30,7 +29,7 @@ export function partsToBlock(
     item.connections.some((need) => overlapsNeed(view, pattern, need)),
   )
   if (isStated || callsOfTwins(view, item.connections).length > 0) return { parts: [], isEnough: false }
-  const all = partsOfAllowed(view, item)
+  const all = partsAdmitting(view, item.connections)
   const refused = refusedParts(view, { ...item, parts: all })
   // A range can leave out an address.
   const outside = item.connections.filter(
@@ -45,10 +44,7 @@ export function partsToBlock(
   )
   const shared = new Set(
     neighbors
-      .flatMap((need) => [
-        ...partsOf(rulesToClose(view, need, ['egress'])),
-        ...partsOfAllowed(view, { connections: [need], widening: item.widening }),
-      ])
+      .flatMap((need) => [...partsOf(rulesToClose(view, need, ['egress'])), ...partsAdmitting(view, [need])])
       .map(keyOfPart),
   )
   const parts = all.filter((part) => !shared.has(keyOfPart(part)) && !refused.includes(part) && !isLocked(view, part))
@@ -66,7 +62,7 @@ export function staysOpenByHand(view: Assessed, connections: readonly Need[], pa
 /** True if the ranges that admit an address can leave it out, and lose nothing else. */
 export function canLeaveOut(view: Assessed, need: Need): boolean {
   const item = { connections: [need] }
-  return refusedParts(view, { ...item, parts: partsOfAllowed(view, item) }).length === 0
+  return refusedParts(view, { ...item, parts: partsAdmitting(view, [need]) }).length === 0
 }
 
 /** With `--owner`, returns the parts at the client's end, if those block the call and the others are another team's. */

@@ -6,6 +6,7 @@ import { groupBy } from '#base/group-by'
 import { type Ip, ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { PortRange } from '#base/port-range'
+import { printPortRange } from '#base/port-range'
 import { addressBitsOf } from '#base/prefix'
 import { podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { findSharedExcepts } from '#network/policy/evaluate/aws-except'
@@ -19,8 +20,9 @@ import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-ru
 import { findExternalRanges } from '#network/policy/matrix/external-ranges'
 import type { Direction, PeerMatch } from '#network/policy/rules/policy-rule'
 import { directions } from '#policies/access/access'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { NamespacePolicies } from '#policies/assessment/namespace-view'
-import { type Assessed, unlabeledPodOf } from '#policies/assessment/namespace-view'
+import { type Assessed, unlabeledPodOf, viewOf } from '#policies/assessment/namespace-view'
 import { strangerOf } from '#policies/items/rule-parts'
 import { anyAddress } from '#policies/needs/need'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
@@ -225,4 +227,22 @@ function membersOf(
       .map((ip): ClassSample => ({ title: 'any name', endpoint: { kind: 'address', ip, dnsName: 'any.invalid' } })),
     ...(node === undefined ? [] : [{ title: 'the nodes', endpoint: { kind: 'node', node } } as const]),
   ]
+}
+
+/** Completes "the edit would". */
+export function describeChange({ isOpened, direction, subject, peer, ports, protocol }: AccessChange): string {
+  const [client, server] = direction === 'egress' ? [subject, peer] : [peer, subject]
+  const connection = `${client.title} → ${server.title}:${printPortRange(ports, '-')}/${protocol}`
+  return `also ${isOpened ? 'open' : 'close'} the ${direction} of ${connection}; edit the policy by hand`
+}
+
+/** Describes the first change that no added or removed rule names, if an edit causes any in these namespaces. */
+export function findIndirectChange(
+  before: ClusterAssessment,
+  after: ClusterAssessment,
+  namespaces: Iterable<string>,
+): string | undefined {
+  for (const namespace of namespaces)
+    for (const change of indirectChanges(viewOf(before, namespace), after)) return describeChange(change)
+  return undefined
 }

@@ -17,6 +17,8 @@ import type { Decisions, StoredDecision } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { asTested, callsMetadataServer, testedId } from './allow-tested'
 import { findAllowedItem, findDecidedItem, findDeniedGroup, type Listing, needOfId } from './find-item'
+import type { ChosenLine } from './line-choices'
+import { idsOfLinesIn } from './line-choices'
 import { isRewrite } from './rewrite-excepts'
 
 /** The ids for each verb. `allow` also takes `all`, `tested` and `usual`, and `remove` takes `gone`. */
@@ -60,17 +62,25 @@ export type ChosenItem = ListedItem & {
 }
 
 /** `routine` has the items that `all` or `usual` took, and `settled` those of `--allow` that the files allow already. */
-export type Chosen = Readonly<Record<ChoiceVerb | 'routine' | 'settled', readonly ChosenItem[]>>
+export type Chosen = Readonly<Record<ChoiceVerb | 'routine' | 'settled', readonly ChosenItem[]>> & {
+  readonly lines: readonly ChosenLine[]
+}
 
 export function chooseItems(review: Listing, choices: Choices): Chosen {
+  const ofLines = new Set(idsOfLinesIn(review.assessment, choices))
   const named = choiceVerbs.flatMap((verb) =>
     [...new Set(choices[verb])].flatMap((id) =>
-      (verb === 'allow' && (isBulk(id) || isRewrite(review.assessment, id))) || (verb === 'remove' && id === 'gone')
+      (verb === 'allow' && (isBulk(id) || isRewrite(review.assessment, id))) ||
+      (verb === 'remove' && id === 'gone') ||
+      (verb !== 'allow' && ofLines.has(id))
         ? []
         : asEnforcement(review, { verb, id }),
     ),
   )
-  rejectConflicts(named, ({ id }) => id)
+  const lines = (['deny', 'remove'] as const).flatMap((verb) =>
+    [...ofLines].flatMap((id) => (choices[verb]?.includes(id) ? { verb, id } : [])),
+  )
+  rejectConflicts([...named, ...lines], ({ id }) => id)
   const found = named.flatMap((choice) => {
     const item = itemToDecide(review, choice, (choices.remove?.length ?? 0) > 0)
     return item === undefined ? [] : { ...choice, item }
@@ -120,6 +130,7 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
     allow: itemsOf('allow'),
     deny,
     remove: [...itemsOf('remove'), ...gone.flatMap((item) => rest(item, 'gone'))],
+    lines: lines.map(({ verb, id }) => ({ id, isDenial: verb === 'deny', reason: reasons.get(id) })),
     routine: review.items.flatMap(takenInBulk).flatMap(withoutDenied),
     settled: distinct.flatMap(({ verb, id, item }) => (verbsOf(item).includes(verb) ? [] : rest(item, id))),
   }

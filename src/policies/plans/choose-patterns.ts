@@ -6,6 +6,7 @@ import { badRequest, FlagError, refuseFlag } from '#diagnosis/context/query-erro
 import { canHaveName } from '#objects/model/name-policy'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { denyPoliciesInFiles } from '#policies/assessment/enforced-guarantees'
+import type { Assessed } from '#policies/assessment/namespace-view'
 import { patternsWith } from '#policies/decisions/stated-patterns'
 import { type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
 import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
@@ -19,6 +20,8 @@ import {
   printPattern,
 } from '#policies/patterns/pattern'
 import { isWithinPattern, labelSetsOf, ownersOfEnd } from '#policies/patterns/pattern-scope'
+import { portsOfPattern } from '#policies/patterns/port-sets'
+import { withApiServerPorts } from '#policies/patterns/server-ports'
 import { rejectUnknownNames } from '#policies/reach/check-names'
 import { findExample } from '#policies/reach/find-example'
 import type { PopulationSources } from '#policies/reach/population'
@@ -26,12 +29,14 @@ import { populationOf } from '#policies/reach/population'
 import { printOwner } from '#policies/record/pod-owners'
 import { labelAdvice, type PodInventory, selectionOf } from '#policies/record/select-pods'
 import { canHavePort } from '#policies/rules/name-policy-ports'
+import type { PolicyPort } from '#policies/rules/rule-draft'
+import { anyProtocol } from '#policies/rules/rule-draft'
 import type { Judging } from '#policies/standing/judging'
+import { maxListedPorts } from '#policies/store/lines/expand-stated'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
 import { podsOfWord } from './choose-groups'
 import type { Choices } from './choose-items'
-import { portsOfRule } from './pattern-rules'
 
 /** `ids` are the other decisions. A pattern that is not stored has no places. */
 export type ChosenPatterns = Readonly<Record<ChoiceVerb | 'except' | 'enforce', readonly StatedPattern[]>> & {
@@ -221,4 +226,18 @@ function sameByLabel(inventory: PodInventory, end: PodsEnd): PatternEnd | undefi
     .filter(([key, value]) => owners.flatMap(labelSetsOf).every((labels) => labels[key] === value))
     .map(([key, value]): PodsEnd => ({ kind: 'labels', namespace: '*', labels: { [key]: value } }))
     .find((labeled) => ownersOfEnd(inventory, labeled).length === owners.length)
+}
+
+export function portsOfRule({ inventory }: Pick<Assessed, 'inventory'>, pattern: Pattern): readonly PolicyPort[] {
+  const { ports, server } = pattern
+  if (ports === undefined || ports.ranges === 'any') return [{ protocol: ports?.protocol ?? anyProtocol, port: 0 }]
+  const own = portsOfPattern(pattern)
+  return [...(server.kind === 'api-server' ? withApiServerPorts(inventory, own) : own)].flatMap(([protocol, ranges]) =>
+    ranges.flatMap(({ from, to }): readonly PolicyPort[] =>
+      // Some plugins ignore endPort, so a short range is a list.
+      to - from < maxListedPorts
+        ? Array.from({ length: to - from + 1 }, (_, at) => ({ protocol, port: from + at }))
+        : [{ protocol, port: from, endPort: to }],
+    ),
+  )
 }

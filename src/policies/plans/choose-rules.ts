@@ -4,7 +4,7 @@ import { groupBy } from '#base/group-by'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { matchesSelector } from '#objects/model/selector'
-import { isPing } from '#policies/access/access'
+import { isPing, podsIn } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { beforeAnyDecision } from '#policies/assessment/assess-cluster'
 import {
@@ -15,6 +15,7 @@ import {
   removableObstacles,
   viewOf,
 } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDeniedByUser, wasRemoved } from '#policies/decisions/decided-needs'
 import { idOfAccess } from '#policies/decisions/ids'
@@ -37,19 +38,19 @@ import {
 } from '#policies/needs/need'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
-import type { PolicyKind } from '#policies/record/policy-name'
 import { hasRequiredLabels, selectorOfLabels } from '#policies/record/required-labels'
 import { ownersMatching } from '#policies/record/select-pods'
 import { rulesOfDeclaredEnd } from '#policies/rules/declared-rules'
+import { accessPortOf } from '#policies/rules/draft-access'
 import { type PeerRule, rulePeerOfOwner } from '#policies/rules/peer-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
 import type { Obstacle } from '#policies/standing/judge-need'
 import { doubtsOfRanges } from '#policies/standing/judge-need'
 import type { Permit } from '#policies/store/permits'
-import type { Addition } from './draft-permits'
-import { draftPermits, rejectUnchosen } from './draft-permits'
 import { factsOfNeed } from './line-facts'
 import { permitsOfGroupAlone, staysWithMember, withGroupsOfEnds } from './line-groups'
+import type { Addition } from './permits-of-rules'
+import { peersOfRules, permitsOfAddition, rejectUnchosen } from './permits-of-rules'
 import { rulesOfUses } from './rules-of-uses'
 import { selectTarget } from './workload-ends'
 
@@ -95,15 +96,15 @@ export function chooseRules(
     }
     return ofLine.flatMap((need) => {
       const groups = isForMember ? {} : assessed.namedGroupsOf(need)
-      const draft = (named: GroupEnds): readonly ChosenRules[] =>
+      const rulesFor = (named: GroupEnds): readonly ChosenRules[] =>
         additionsOfNeed(view, item, need, { groups: named, allowed }).map((addition) => {
-          const permits = draftPermits(viewOf(view.assessment, addition.owner.namespace), addition, facts)
+          const permits = permitsOfAddition(viewOf(view.assessment, addition.owner.namespace), addition, facts)
           return { ...addition, item, need, permits }
         })
-      const own = draft({})
-      const ofGroup = Object.keys(groups).length === 0 ? [] : draft(groups)
-      const drafted = [...own, ...ofGroup].flatMap(({ permits }) => permits)
-      if (drafted.length > 0) rejectUnchosen(assessment, drafted, accessOfNeed(view, need, { ...item, groups }))
+      const own = rulesFor({})
+      const ofGroup = Object.keys(groups).length === 0 ? [] : rulesFor(groups)
+      const all = [...own, ...ofGroup].flatMap(({ permits }) => permits)
+      if (all.length > 0) rejectUnchosen(assessment, all, accessOfNeed(view, need, { ...item, groups }))
       const ofMember = own.map((rules) => ({
         ...rules,
         permits: rules.permits.map((one) => withGroupsOfEnds(assessment, one)),
@@ -117,13 +118,13 @@ export function chooseRules(
   })
 }
 
-type DraftSetting = { readonly groups: GroupEnds; readonly allowed: ReadonlySet<Need> }
+type AdditionSetting = { readonly groups: GroupEnds; readonly allowed: ReadonlySet<Need> }
 
 function additionsOfNeed(
   assessed: Assessed,
   item: Item,
   need: Need,
-  { groups, allowed }: DraftSetting,
+  { groups, allowed }: AdditionSetting,
 ): readonly NeedAddition[] {
   if (item.adds === 'later' && !need.isForEnrollment) return rulesForNextPods(assessed, need)
   const { hasCiliumPolicies, hasNameRules, namePolicyKind } = policySupportOf(assessed.context)
@@ -154,14 +155,17 @@ function additionsOfNeed(
       widePorts: item.widening?.ports && [item.widening.ports],
       isPortOnly: isUnnamable(assessed, need),
     }
-    const rules = (kind: PolicyKind): readonly PeerRule[] => rulesOfUses(inventory, wanted, kind)
+
     const isPlatform =
       other.kind === 'moving' || other.kind === 'name' || (other.kind === 'guess' && widening?.side === undefined)
     const isRange = wanted.widePorts !== undefined && inventory.view?.mayIgnoreEndPort === true
     const needsCilium =
       hasCiliumPolicies &&
       (isPlatform || isRange || isPing(need) || lookups.length > 0 || uses.some(({ pair }) => pair.target.isOnHost))
-    return { owner: own.owner, peerOwner: other.owner, direction, needsCilium, lookups, rules, other, subjects }
+    const home = viewOf(assessed.assessment, own.owner.namespace)
+    const kind = needsCilium ? 'ciliumnetworkpolicy' : targetOfView(home).kind
+    const allowedPeers = peersOfRules(home, rulesOfUses(inventory, wanted, kind), { direction, kind })
+    return { owner: own.owner, peerOwner: other.owner, direction, lookups, peers: allowedPeers, other, subjects }
   })
 }
 
@@ -250,18 +254,13 @@ function rulesForNextPods(
     const owner = assessed.revisions.ownerOf(pair[near])
     const other = assessed.revisions.ownerOf(pair[far])
     if (owner === undefined || other === undefined) return []
-    const { matchLabels: labels, matchExpressions: expressions } =
-      selectors[far] ?? selectTarget(assessed, other).selector
-    const rule: PeerRule = {
-      peer: { kind: 'pods', namespace: other.namespace, labels, expressions },
-      ports: [{ protocol: pair.protocol, port: pair.port }],
-    }
+    const { matchLabels, matchExpressions } = selectors[far] ?? selectTarget(assessed, other).selector
+    const ends = [podsIn(other.namespace, { matchLabels, matchExpressions })]
     return {
       owner,
       selector: selectors[near],
       direction,
-      needsCilium: false,
-      rules: () => [rule],
+      peers: [{ ends, ports: [accessPortOf(pair)] }],
       peerOwner: other,
       other: workloadEnd(other),
     }

@@ -1,15 +1,14 @@
 /** States and withdraws groups: stores their lines, and notes them in the lines of their members. */
 
 import { badRequest, refuseWithAdvice } from '#diagnosis/context/query-error'
-import type { AccessEnd } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
 import { accessSides, groupsOfLine } from '#policies/access/access-line'
 import { containsEnd } from '#policies/access/beyond'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { idOfMemberRule, judgeNextMember } from '#policies/assessment/group-rules'
-import { viewOf } from '#policies/assessment/namespace-view'
+import { heldNamespacesOf, viewOf } from '#policies/assessment/namespace-view'
 import { isStatedEnd } from '#policies/assessment/written-rules'
-import { wasRemoved } from '#policies/decisions/decided-needs'
+import { isDeniedByUser, wasRemoved } from '#policies/decisions/decided-needs'
+import { deniedItem } from '#policies/items/codes/connection-denied'
 import {
   allNeedsOfGroup,
   chosenWidening,
@@ -18,37 +17,74 @@ import {
   needsOfGroup,
   viewOfNeed,
 } from '#policies/items/group-access'
-import type { ListedItem } from '#policies/items/item'
-import { statedGroupsOf } from '#policies/needs/group-calls'
-import { isPrediction, type Need, needTitle } from '#policies/needs/need'
-import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisionFiles, editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { alone } from '#policies/items/group-needs'
+import type { Item, ListedItem } from '#policies/items/item'
+import { hasId, offersOf } from '#policies/items/item'
+import type { Need, Widening } from '#policies/needs/need'
+import type { Edited } from '#policies/reconcile/edit-workspace'
+import { removeDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
-import { includesPods, isStated, type LabeledPods } from '#policies/record/pod-groups'
-import { anyNamespace } from '#policies/record/required-labels'
-import type { Decision } from '#policies/store/decisions'
-import { titleOfDecision } from '#policies/store/decisions'
-import { printDecision, printGroupLine, printQuestion, removeQuestionLines } from '#policies/store/decisions-text'
-import { idOfGroup } from '#policies/store/item-id'
+import type { LabeledPods } from '#policies/record/pod-groups'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { Permit } from '#policies/store/permits'
 import { keyOfPermit, namespaceOfPermit } from '#policies/store/permits'
 import type { Workspace } from '#policies/store/workspace'
-import { allowPermits, changeLines, heldNamespacesOf } from './change-lines'
+import type { LineEdit } from '#policies/write/line-edit'
+import { allowEdits } from '#policies/write/line-edit'
+import type { ChoiceSetting, TakenChoices } from './choice-step'
 import type { ChosenGroups } from './choose-groups'
-import type { Choices } from './choose-items'
+import { chooseGroups } from './choose-groups'
 import { chooseRules } from './choose-rules'
 import type { Listing } from './find-item'
 import { followAcceptances } from './follow-acceptances'
-import { inEveryFile } from './in-every-file'
+import { editGroupLines, updateGroupLines } from './group-lines'
 import { rejectBrokenGuarantees } from './keep-guarantees'
-import { asOnlyForGroup, withGroupsOfDenial, withGroupsOfEnds, withScopesOf } from './line-groups'
+import { asOnlyForGroup, scopesOf, withGroupsOfDenial, withGroupsOfEnds } from './line-groups'
 import { endedWideAcceptances } from './open-questions'
-import { itemOfNeed } from './redraft-lines'
-import { storedLinesOf } from './stored-lines'
+import { currentLinesOf, storedLinesOf } from './stored-lines'
 import { permitsForGroupsOfNotes } from './widen-unruled'
+import { adoptNamespaces, writeEdits } from './write-edits'
 
-export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: Assessor): Edited {
+/** States and withdraws the groups of a command. The needs are then built anew. */
+export function takeGroups(
+  given: ClusterAssessment,
+  listing: Listing,
+  setting: ChoiceSetting,
+): TakenChoices | undefined {
+  const groups = chooseGroups(listing, setting)
+  if (groups.stated.length + groups.removed.length === 0) return undefined
+  const { assess, shown } = setting
+  const { judged } = listing.assessment
+  const written = decideGroups(assess(given.workspace, judged), groups, assess)
+  const lines = updateGroupLines({ ...listing, items: [] }, assess(written.workspace, judged), {}, [])
+  const after = assess(lines.workspace, judged)
+  // The needs are built anew for other groups, and the remaining ids are those of the items that the user saw.
+  const items = shown.listing.items.map((item) => withNeedsOf(after, item))
+  const listed = items.flatMap(offersOf)
+  const repaired = groups.repaired
+    .map((item) => withNeedsOf(after, item))
+    .filter(({ connections }) => connections.some((need) => after.standingOf(need) === 'denied'))
+    .map(({ id }) => id)
+  const ids = new Set([...shown.ids, ...repaired].filter((id) => listed.some((item) => hasId(item, id))))
+  const allow = [...(groups.others.allow ?? []), ...repaired]
+  return {
+    workspace: lines.workspace,
+    rest: { ...groups.others, allow, shown: { ids, listing: { ...shown.listing, items } } },
+  }
+}
+
+function withNeedsOf<Given extends Item>(assessment: ClusterAssessment, item: Given): Given {
+  const { connections, members, alternative, furtherOffers } = item
+  return {
+    ...item,
+    connections: connections.flatMap(({ key }) => assessment.clusterNeeds.all.get(key) ?? []),
+    ...(members && { members: members.map((member) => withNeedsOf(assessment, member)) }),
+    ...(alternative && { alternative: withNeedsOf(assessment, alternative) }),
+    ...(furtherOffers && { furtherOffers: furtherOffers.map((offer) => withNeedsOf(assessment, offer)) }),
+  }
+}
+
+function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: Assessor): Edited {
   const { stated, removed } = chosen
   const lines = editGroupLines({ ...given, workspace: withAdoptedMembers(given, removed) }, chosen)
   const grouped = assess(lines.workspace, given.judged)
@@ -63,7 +99,10 @@ export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, ass
   const between = assess(noted.workspace, given.judged)
   const ofRecord = permitsForNextMembers(between, stated)
   const ofNotes = permitsForGroupsOfNotes(between, ({ id }) => !ofRecord.some(({ facts }) => facts.id === id))
-  const completed = allowPermits(between, [...ofRecord, ...ofNotes.filter(({ facts }) => namesGroupOf(stated)(facts))])
+  const completed = writeEdits(
+    between,
+    allowEdits([...ofRecord, ...ofNotes.filter(({ facts }) => namesGroupOf(stated)(facts))]),
+  )
   const written = followAcceptances(grouped, editedSince(grouped.workspace, completed.workspace), assess)
   const after = assess(written.workspace, given.judged)
   rejectBrokenGuarantees(grouped, after)
@@ -79,10 +118,9 @@ export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, ass
 function withAdoptedMembers(assessment: ClusterAssessment, removed: readonly LabeledPods[]): Workspace {
   const namespaces = removed.length === 0 ? [] : heldNamespacesOf(assessment)
   const isOfRemoved = namesGroupOf(removed)
-  return changeLines(assessment, namespaces, (view) => {
-    const lines = storedLinesOf(view)
-    return lines.permits.some(({ facts }) => isOfRemoved(facts)) ? { lines } : undefined
-  }).workspace
+  const hasMember = (namespace: string): boolean =>
+    storedLinesOf(viewOf(assessment, namespace)).permits.some(({ facts }) => isOfRemoved(facts))
+  return adoptNamespaces(assessment, namespaces.filter(hasMember)).workspace
 }
 
 function namesGroupOf(sets: readonly LabeledPods[]): (facts: LineFacts) => boolean {
@@ -92,7 +130,7 @@ function namesGroupOf(sets: readonly LabeledPods[]): (facts: LineFacts) => boole
 
 /** Returns the files in which each line has the groups of its ends, whether or not its flows are in the record. */
 function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGroups, needs: readonly Need[]): Edited {
-  const rescope = withScopesOf(assessment, needs)
+  const rescope = scopesOf(assessment, needs)
   const chosen = [...stated, ...removed].map(endOfLabeledPods)
   // A group that was only typed into the decisions, or deleted there, has an item of its own.
   const namesChosen = ({ memberOf = {} }: LineFacts): boolean =>
@@ -105,23 +143,30 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
     )
   const isOfOtherGroup = (facts: LineFacts): boolean =>
     facts.scope === undefined && groupsOfLine(facts).length > 0 && !namesChosen(facts)
-  return changeLines(assessment, heldNamespacesOf(assessment), (_, lines) => {
-    const permits = rescope(lines.permits).flatMap((permit, at) => {
-      // A call that the new group does not get stays that of the group which it replaces, or of the one at its other end.
-      const stored = lines.permits[at] ?? permit
-      if (permit.facts.scope === 'member' && (isOfReplacedGroup(stored.facts) || isOfOtherGroup(stored.facts)))
-        return stored
-      if (permit.facts.scope === 'group') return namesChosen(permit.facts) && namesRemoved(permit.facts) ? [] : permit
-      const noted = withGroupsOfEnds(assessment, permit)
-      if (namesChosen(noted.facts)) return noted
-      return namesChosen(permit.facts) ? withoutNewGroups(noted, permit.facts) : permit
+  const regroup = (stored: Permit): readonly Permit[] => {
+    const fields = rescope(stored.facts)
+    const permit = fields === undefined ? stored : { ...stored, facts: { ...stored.facts, ...fields } }
+    // A call that the new group does not get stays that of the group which it replaces, or of the one at its other end.
+    if (permit.facts.scope === 'member' && (isOfReplacedGroup(stored.facts) || isOfOtherGroup(stored.facts)))
+      return [stored]
+    if (permit.facts.scope === 'group') return namesChosen(permit.facts) && namesRemoved(permit.facts) ? [] : [permit]
+    const noted = withGroupsOfEnds(assessment, permit)
+    if (namesChosen(noted.facts)) return [noted]
+    return [namesChosen(permit.facts) ? withoutNewGroups(noted, permit.facts) : permit]
+  }
+  const edits = heldNamespacesOf(assessment).flatMap((namespace): readonly LineEdit[] => {
+    const { permits, notes } = currentLinesOf(viewOf(assessment, namespace))
+    const ofPermits = permits.flatMap((permit): readonly LineEdit[] => {
+      const by = regroup(permit)
+      return by[0] === permit ? [] : [{ kind: 'replace', namespace, permit, by }]
     })
-    const notes = lines.notes.map((line) => (line.verb === 'deny' ? withGroupsOfDenial(assessment, line) : line))
-    const isSame = <Value>(next: readonly Value[], old: readonly Value[]): boolean =>
-      next.length === old.length && next.every((value, at) => value === old[at])
-    if (isSame(permits, lines.permits) && isSame(notes, lines.notes)) return undefined
-    return { lines: { permits, notes } }
+    const ofDenials = notes.flatMap((line): readonly LineEdit[] => {
+      const grouped = line.verb === 'deny' ? withGroupsOfDenial(assessment, line) : line
+      return grouped === line ? [] : [{ kind: 'set-fields', namespace, line, fields: { memberOf: grouped.memberOf } }]
+    })
+    return [...ofPermits, ...ofDenials]
   })
+  return writeEdits(assessment, edits)
 }
 
 /** The removal of the group at one end must not widen a line to the group at its other end. */
@@ -183,93 +228,10 @@ function rejectUnknownMembers(assessment: ClusterAssessment, removed: readonly L
   )
 }
 
-/**
- * Stores the stated groups in the decisions, and deletes the removed ones.
- * A new group replaces the narrower ones, and an earlier answer to its offer.
- */
-function editGroupLines(given: ClusterAssessment, { stated, removed }: ChosenGroups): Edited {
-  const { decisions, workspace, judged } = given
-  const added = stated.filter((set) => !decisions.groups.some(({ id }) => id === idOfGroup(set)))
-  const narrower = (given.inventory.groups ?? []).filter((group) => added.some((set) => includesPods(set, group)))
-  const ids = [...added, ...narrower].map(idOfGroup)
-  const cleared = removeDecisions(workspace, [
-    ...[...workspace.keys()].flatMap((namespace) => ids.map((id) => ({ namespace, id }))),
-    ...removed.flatMap((set) => inEveryFile(given, idOfGroup(set))),
-    ...memberRulesOf(given, removed),
-  ])
-  const stored = editDecisions(
-    cleared.workspace,
-    added.map((set) => ({
-      namespace: workspace.has(set.namespace) ? set.namespace : ([...judged, ...workspace.keys()][0] ?? ''),
-      isAtRoot: set.namespace === anyNamespace,
-      line: printGroupLine(set, set.reason),
-    })),
-  )
-  return editedSince(workspace, stored.workspace)
-}
-
-/** Returns the lines that keep a rule with one member of these groups. They end with the group, also without the call's flows. */
-function memberRulesOf(assessment: ClusterAssessment, removed: readonly LabeledPods[]): readonly DecisionId[] {
-  const groups = removed.map(endOfLabeledPods)
-  const isOfRemoved = (pods: AccessEnd | undefined): boolean =>
-    pods === undefined || groups.some((group) => containsEnd(group, pods))
-  const subjects = new Set(
-    assessment.decisions.access.lines
-      .filter(({ scope, memberOf = {} }) => scope === 'member' && Object.values(memberOf).every(isOfRemoved))
-      .map(({ title = '' }) => subjectOfMemberRule(title)),
-  )
-  // A call that only a handwritten rule admits has no line.
-  const recorded = new Set(removed.flatMap((set) => allNeedsOfGroup(assessment, set)).map(idOfMemberRule))
-  const isEnded = (one: Decision): boolean => recorded.has(one.id) || subjects.has(titleOfDecision(one))
-  const ended = removed.length === 0 ? [] : assessment.decisions.all.filter(isEnded)
-  return [...assessment.workspace.keys()].flatMap((namespace) => ended.map(({ id }) => ({ namespace, id })))
-}
-
-function subjectOfMemberRule(title: string): string {
-  return `only this member: ${title}`
-}
-
-/**
- * Returns the files with the lines that a decision leaves for groups. An offer stays open if `usual` has written the rules of its
- * members unasked, and a rule for the unexplained call of one member stays that member's.
- */
-export function updateGroupLines(
-  shown: Listing,
-  after: ClusterAssessment,
-  { allow = [] }: Choices,
-  taken: readonly ListedItem[],
-): Edited {
-  const offers = shown.items.filter(({ situation, kind }) => situation.kind === 'group-offered' && kind === 'denied')
-  const usual = allow.includes('all') ? [] : taken.flatMap(({ connections }) => connections)
-  const unasked = new Set(usual.flatMap(({ groupCall }) => Object.values(groupCall?.groups ?? {})).map(idOfGroup))
-  const declined = offers.filter(({ id }) => after.decisions.byId.has(id))
-  const answered = editDecisionFiles(
-    after.workspace,
-    declined,
-    (text, own) =>
-      text &&
-      removeQuestionLines(
-        text,
-        own.map(({ id }) => id),
-      ),
-  )
-  const questions = offers
-    .filter((item) => unasked.has(item.id) && !declined.includes(item) && !item.groups?.some(isStated))
-    .map(({ namespace, id, title }) => ({ namespace, line: printQuestion(id, title) }))
-  const ofMembers = after.decisions.groups
-    .flatMap((group) => allNeedsOfGroup(after, group))
-    .filter(
-      (need) => after.whyMemberOnly(need) === 'own' && after.verdictOf(need).kind === 'allowed' && !isPrediction(need),
-    )
-    .filter((need) => judgeNextMember(after, need, statedGroupsOf(need)).kind === 'denied')
-    .map((need) => ({
-      namespace: viewOfNeed(after, need)?.namespace ?? '',
-      line: printDecision({
-        verb: 'accept',
-        id: idOfMemberRule(need),
-        subject: subjectOfMemberRule(needTitle(need)),
-      }),
-    }))
-  const added = editDecisions(answered.workspace, [...questions, ...ofMembers])
-  return editedSince(after.workspace, added.workspace)
+/** Returns the item that allows one need, unless it has ended, is denied by the user, or has no reviewed end. */
+function itemOfNeed(assessment: ClusterAssessment, need: Need, widening: Widening | undefined): ListedItem | undefined {
+  const view = viewOfNeed(assessment, need)
+  if (view === undefined || need.obsolete !== undefined || isDeniedByUser(assessment, need)) return undefined
+  const { alternative: _, ...item } = deniedItem(view, alone(need))
+  return { ...item, namespace: view.namespace, widening }
 }

@@ -1,6 +1,7 @@
 /** Applies the decisions that are patterns: stores their lines, and writes or removes their rules. */
 
 import { isGlob } from '#base/glob'
+import { invariant } from '#base/invariant'
 import { refuseFlag } from '#diagnosis/context/query-error'
 import { directions } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
@@ -11,6 +12,8 @@ import { idOfNeed } from '#policies/decisions/ids'
 import { guaranteeAgainst, overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { isUnexplained } from '#policies/items/irregularity'
+import type { Item } from '#policies/items/item'
+import { hasId, offersOf } from '#policies/items/item'
 import { allowingRules } from '#policies/items/rule-parts'
 import { type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { isExactPattern, opensNamespace, type Pattern, podEndsOf } from '#policies/patterns/pattern'
@@ -23,9 +26,11 @@ import { printPatternLine, printQuestion } from '#policies/store/decisions-text'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
 import type { Workspace } from '#policies/store/workspace'
+import type { ChoiceSetting, TakenChoices } from './choice-step'
 import type { Choices } from './choose-items'
 import type { ChosenPatterns } from './choose-patterns'
 import { choosePatterns, whyUnwritable } from './choose-patterns'
+import type { Listing } from './find-item'
 import { needOfId } from './find-item'
 import { rejectBrokenGuarantees } from './keep-guarantees'
 import { removePatternAccess } from './remove-pattern-access'
@@ -199,4 +204,47 @@ function waitsAnsweredBy(assessment: ClusterAssessment, stated: readonly StatedP
   return waitingItems(assessment)
     .filter(({ connections }) => connections.length > 0 && connections.every(isStated))
     .map(({ id }) => id)
+}
+
+/** Stores the patterns of each offer, and leaves its members to be allowed, whom the user has seen. */
+export function takePatternOffers(
+  given: ClusterAssessment,
+  { assessment: { judged }, items }: Listing,
+  setting: ChoiceSetting,
+): TakenChoices | undefined {
+  const { assess, allow = [], deny = [] } = setting
+  const offers = items
+    .flatMap(offersOf)
+    .filter((offer) => offer.patterns !== undefined && allow.some((id) => hasId(offer, id)))
+  if (offers.length === 0) return undefined
+  const reasons = new Map(
+    offers.flatMap(({ id, patterns = [] }) => {
+      const reason = setting.reasons?.get(id)
+      return reason === undefined ? [] : patterns.map((pattern) => [pattern, reason] as const)
+    }),
+  )
+  const stated = decidePatterns(given, judged, {
+    assess,
+    allow: [...new Set(offers.flatMap(({ patterns = [] }) => patterns))],
+    reasons,
+  })
+  invariant(stated !== undefined, 'each offer has a pattern')
+  const next = assess(stated.workspace, judged)
+  const asked = offers
+    .flatMap(({ connections }) => connections.map((need) => idOfNeed(need)))
+    .filter((id) => next.decisions.asked.has(id))
+  const has = ({ connections }: Item, verdict: 'denied' | 'unknown'): boolean =>
+    connections.some((need) => next.verdictOf(need).kind === verdict)
+  // An id writes the default deny, which a repair must not do. A connection that stays unknown has an item of its own.
+  const members = offers
+    .flatMap(({ section, members: own = [] }) =>
+      own.filter(
+        (member) =>
+          has(member, 'denied') || (section !== 'blocked' && !(member.kind === 'denied' && has(member, 'unknown'))),
+      ),
+    )
+    .map(({ id }) => id)
+  const others = allow.filter((word) => !offers.some((offer) => hasId(offer, word)))
+  const ids = [...new Set([...others, ...[...asked, ...members].filter((id) => !deny.includes(id))])]
+  return { workspace: stated.workspace, rest: { allow: ids } }
 }

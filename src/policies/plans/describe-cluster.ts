@@ -16,7 +16,7 @@ import { servedPortsOf } from '#policies/reach/service-ports'
 import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import { factsOfDns } from '#policies/store/platform'
-import { permitsForDns } from './draft-permits'
+import { permitsForDns } from './permits-of-rules'
 import { storedLinesOf } from './stored-lines'
 import { selectorEndOf } from './workload-ends'
 

@@ -4,6 +4,7 @@ import { accessIn } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
 import { within } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { heldNamespacesOf, viewOf } from '#policies/assessment/namespace-view'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { isWaitOfRange } from '#policies/decisions/waits'
 import type { Edited } from '#policies/reconcile/edit-workspace'
@@ -13,10 +14,11 @@ import type { Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { removeWaitLines } from '#policies/store/decisions-text'
 import { parseConnection } from '#policies/store/parse-subject'
-import type { Permit } from '#policies/store/permits'
-import { withChangedFacts } from '#policies/store/permits'
 import { isConverted } from '#policies/store/workspace'
-import { changeLines, heldNamespacesOf } from './change-lines'
+import type { LineEdit } from '#policies/write/line-edit'
+import { factsOfLines, fieldEdits, subtractEdits } from '#policies/write/line-edit'
+import { currentLinesOf } from './stored-lines'
+import { writeEdits } from './write-edits'
 
 /** Ends these waits, and the others for their connections. A line that still allows one of them then does so for good. */
 export function withoutWaits(assessment: ClusterAssessment, answered: readonly Wait[]): Edited {
@@ -43,22 +45,21 @@ export function withoutWaits(assessment: ClusterAssessment, answered: readonly W
     if (lasting.has(facts.waitId ?? facts.id)) return { subjects: subjects?.length ? subjects : undefined }
     return { verb: 'allow', hasSharedLabels: false, subjects: undefined }
   }
-  const changed = changeLines(
-    assessment,
-    heldNamespacesOf(assessment).filter((name) => isConverted(workspace, name)),
-    (_, lines) => {
-      const waiting = [...lines.permits.map(({ facts }) => facts), ...lines.notes].filter(isOfEnded)
-      // With --owner, the files of the server can be another team's.
-      const isOwn =
-        assessment.owner === undefined ? waiting.length > 0 : waiting.some(({ subjects }) => subjects !== undefined)
-      // A denial spares no wait, but it would spare the line that nobody has answered.
-      const holes = lines.notes.filter(({ verb }) => verb === 'deny').flatMap(accessIn)
-      const isDenied = (permit: Permit): boolean =>
-        end(permit.facts)?.verb === 'allow' && within([permit], holes).length > 0
-      const permits = lines.permits.filter((permit) => !isDenied(permit))
-      return isOwn ? { lines: withChangedFacts({ ...lines, permits }, end) } : undefined
-    },
-  )
+  const converted = heldNamespacesOf(assessment).filter((name) => isConverted(workspace, name))
+  const edits = converted.flatMap((namespace): readonly LineEdit[] => {
+    const lines = currentLinesOf(viewOf(assessment, namespace))
+    const waiting = factsOfLines(lines).filter(isOfEnded)
+    // With --owner, the files of the server can be another team's.
+    if (!waiting.some(({ subjects }) => assessment.owner === undefined || subjects !== undefined)) return []
+    // A denial spares no wait, but it would spare the line that nobody has answered.
+    const holes = lines.notes.filter(({ verb }) => verb === 'deny').flatMap(accessIn)
+    const denied = within(
+      lines.permits.filter(({ facts }) => end(facts)?.verb === 'allow'),
+      holes,
+    )
+    return [...subtractEdits(denied), ...fieldEdits(namespace, lines, end)]
+  })
+  const changed = writeEdits(assessment, edits)
   const homes = [...workspace.keys()].map((namespace) => ({ namespace }))
   const removed = editDecisionFiles(changed.workspace, homes, (text) => text && removeWaitLines(text, connections))
   return editedSince(workspace, removed.workspace)

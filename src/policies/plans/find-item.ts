@@ -6,11 +6,9 @@ import { accessIn } from '#policies/access/access'
 import { beyond } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, editableDirections, viewOf } from '#policies/assessment/namespace-view'
-import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { denialsOf, isDeniedByUser, isOnlyInWiderDenial } from '#policies/decisions/decided-needs'
 import { accessOfSet, isInSet } from '#policies/decisions/denied-sets'
 import { idOfAccess, idOfNeed, idsOfNeed } from '#policies/decisions/ids'
-import { partsOfAllowed } from '#policies/items/allowed-parts'
 import { blocking, removal } from '#policies/items/choices'
 import { baselineItems } from '#policies/items/codes/baseline-offered'
 import { admittedItems } from '#policies/items/codes/connection-admitted'
@@ -24,17 +22,14 @@ import { needsWith } from '#policies/items/listing'
 import { networkChoiceOf, networkFor } from '#policies/items/network-offer'
 import { accessOfParts } from '#policies/items/part-access'
 import { recordedOffers } from '#policies/items/recorded-offer'
-import { allowingRules, narrowestOf } from '#policies/items/rule-parts'
+import { allowingRules, narrowestOf, partsAdmitting } from '#policies/items/rule-parts'
 import type { SetOfItem } from '#policies/items/sets-of-item'
 import { setsOfItem } from '#policies/items/sets-of-item'
-import { storedWideningOf } from '#policies/items/stored-widening'
 import { isUncertainAddress } from '#policies/items/uncertain-addresses'
-import { wideRulesAdmitting } from '#policies/items/wide-rules'
-import { theInternet } from '#policies/needs/address-ranges'
 import { type ClusterNeeds, homeOf, isGuessed, isPrediction, type Need, ownersOf } from '#policies/needs/need'
 import { itemId } from '#policies/store/item-id'
 import { isSet } from '#policies/store/titled-ends'
-import { splitByOrigin } from './withdraw-rules'
+import { rulesWithoutLine } from './stored-lines'
 
 /** The items of a review, with the assessment that they come from. */
 export type Listing = {
@@ -201,44 +196,25 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
     const found =
       withId(groups, id) ??
       groups.find(({ connectionId }) => connectionId === id) ??
-      (need ? itemOfAllowedNeed(view, need) : itemOfStoredRange(view, id))
-    const chosen = found && withStoredInternet(view, found)
-    const item = chosen && need && isWideOnlyByHand(view, chosen) ? deniedItem(view, alone(need)) : chosen
-    const parts = item === undefined ? [] : partsOfAllowed(view, item)
+      (need ? deniedItem(view, alone(need)) : itemOfStoredRange(view, id))
+    const item = found && need && isWideOnlyByHand(view, found) ? deniedItem(view, alone(need)) : found
+    const parts = item === undefined ? [] : partsAdmitting(view, item.connections)
     if (item === undefined || parts.length === 0) return undefined
     return { ...item, parts, choices: [blocking(item.connections.length, false), removal(parts.length, false)] }
   })
 }
 
 /** True if only handwritten rules admit the item's range. The id of a connection then has no wider choice to undo. */
-function isWideOnlyByHand(view: Assessed, item: Item): boolean {
-  if (item.widening?.peer === undefined) return false
-  return splitByOrigin(view, accessOfParts(view.workspace, partsOfAllowed(view, item))).rules.length === 0
+function isWideOnlyByHand(view: Assessed, { widening, connections }: Item): boolean {
+  if (widening?.peer === undefined) return false
+  const rules = accessOfParts(view.workspace, partsAdmitting(view, connections))
+  return rulesWithoutLine(view, rules).length === rules.length
 }
 
 /** Returns the item whose range has this id in the stored access. */
 function itemOfStoredRange(view: Assessed, id: string): Item | undefined {
   const needs = allowedNeedsOf(view).filter((need) => idOfAccess(need, need.bundle?.widening) === id)
   return deniedItems(view, needs)[0]
-}
-
-/** Returns the item of a range as one for the internet, if the user has chosen that in its place. */
-function withStoredInternet(view: Assessed, item: Item): Item {
-  if (item.widening?.peer?.kind !== 'ranges' || item.widening.ports !== undefined) return item
-  const hasInternet = (need: Need): boolean => storedWideningOf(need, allowedLinesOfNeed(view, need)) === theInternet
-  return item.connections.every(hasInternet) ? { ...item, widening: theInternet } : item
-}
-
-/** Returns the item of one need. If it has a rule for its network, or is the only user of one for the internet, the item is about that whole rule. */
-function itemOfAllowedNeed(view: Assessed, need: Need): Item {
-  const item = deniedItem(view, alone(need))
-  const stored = need.bundle?.widening ? undefined : storedWideningOf(need, allowedLinesOfNeed(view, need))
-  if (stored !== undefined && stored !== theInternet) return { ...item, widening: stored }
-  if (need.target.kind !== 'name') return item
-  const rules = wideRulesAdmitting(view, need).filter(({ isInternet }) => isInternet)
-  const sharesRule = (other: Need): boolean =>
-    other !== need && wideRulesAdmitting(view, other).some((rule) => rules.includes(rule))
-  return rules.length === 0 || allowedNeedsOf(view).some(sharesRule) ? item : { ...item, widening: theInternet }
 }
 
 const allowedNeedsOf = memoize((view: Assessed) =>

@@ -13,10 +13,11 @@ import type { KnownCluster, KnownObjects } from '#policies/source/lines-setting'
 import type { Workspace } from '#policies/store/workspace'
 import { whyUnwritable } from './choose-patterns'
 import { addressesOfCluster, platformLineOf, workloadFinderOf } from './describe-cluster'
+import { permitsOfPattern } from './permits-of-pattern'
 import { findSelectedWorkloads } from './selected-workloads'
-import { storeAccess } from './store-access'
+import { convertNamespaces } from './store-access'
+
 import { storedLinesOf } from './stored-lines'
-import { permitsOfPattern } from './write-pattern'
 
 export function knownObjectsOf(assess: Assessor): KnownObjects {
   const assessmentOf = memoize((workspace: Workspace): ClusterAssessment => {
@@ -43,10 +44,7 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
       mayAddViolation: (before, guarantee) =>
         findAddedViolation(assessmentOf(before), assessment, guarantee).kind !== 'none',
       adoptedLinesOf: (namespace) => storedLinesOf(viewOf(assessment, namespace)),
-      convert: (namespaces) => {
-        const views = namespaces.map((namespace) => viewOf(assessment, namespace))
-        return storeAccess(workspace, assessment, views, workspace, { isConversion: true })
-      },
+      convert: (namespaces) => convertNamespaces(assessment, namespaces),
     }
   })
 }

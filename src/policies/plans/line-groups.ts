@@ -7,13 +7,15 @@ import { selectsAll } from '#network/policy/evaluate/describe-policy'
 import type { AccessEnd, SelectedPods } from '#policies/access/access'
 import { namespaceOfEnd, peerSideOf, podsIn, subjectSideOf } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
-import { accessSides, allowedBy, canBeWidened, groupsOfLine } from '#policies/access/access-line'
+import { accessSides, allowedBy, canBeWidened, groupsOfLine, isNote } from '#policies/access/access-line'
 import { printAccessEnd } from '#policies/access/access-text'
 import { beyond, containsEnd } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { selectsPod } from '#policies/assessment/assessed-access'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
+import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { idOfNeed, idsOfAccess } from '#policies/decisions/ids'
+import { statedCallOf } from '#policies/needs/group-calls'
 import { isGone } from '#policies/needs/lifetime'
 import type { GroupEnds, Need } from '#policies/needs/need'
 import type { LabeledPods } from '#policies/record/pod-groups'
@@ -22,7 +24,7 @@ import type { PodOwner } from '#policies/record/pod-owners'
 import type { StatedGroup } from '#policies/store/decisions'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { Permit } from '#policies/store/permits'
-import { linesOfPermits, namespaceOfPermit, withFacts } from '#policies/store/permits'
+import { linesOfPermits, namespaceOfPermit } from '#policies/store/permits'
 
 /** Returns the permit with the groups of its ends. A group gets no rule before its default deny, because that would isolate open members. */
 export function withGroupsOfEnds(assessment: ClusterAssessment, permit: Permit): Permit {
@@ -91,27 +93,26 @@ export function staysWithMember(assessment: ClusterAssessment, id: string, needs
   return needs.every((need) => assessment.whyScopedToMember(need, lineOf(need)) !== undefined)
 }
 
-/** Returns the permits with the scope that the present record and decisions give to the lines of these needs. */
-export function withScopesOf(
+/** Returns the scope that the present record and decisions give to a line of these needs, if it has another. */
+export function scopesOf(
   assessment: ClusterAssessment,
   needs: readonly Need[],
-): (permits: readonly Permit[]) => readonly Permit[] {
+): (line: LineFacts) => Pick<LineFacts, 'scope'> | undefined {
   const byId = new Map<string, Need[]>()
   for (const need of needs) for (const id of idsOfAccess(need)) addToGroup(byId, id, need)
   const scopes = new Map<string, LineFacts['scope']>()
   const scopeOf = (id: string, own: readonly Need[]): LineFacts['scope'] =>
     getOrAdd(scopes, id, () => (staysWithMember(assessment, id, own) ? 'member' : undefined))
-  return (permits) =>
-    withFacts(permits, (facts) => {
-      const own = facts.scope === 'group' ? undefined : byId.get(facts.id)
-      const scope = own === undefined ? facts.scope : scopeOf(facts.id, own)
-      return scope === facts.scope ? facts : { ...facts, scope }
-    })
+  return (line) => {
+    const own = line.scope === 'group' || isNote(line) ? undefined : byId.get(line.id)
+    const scope = own === undefined ? line.scope : scopeOf(line.id, own)
+    return scope === line.scope ? undefined : { scope }
+  }
 }
 
-/** Returns the drafted permits of a group's next member that the permits of the present one do not give it. */
+/** Returns the permits of a group's next member that the permits of the present one do not give it. */
 export function permitsOfGroupAlone(
-  drafted: readonly Permit[],
+  wanted: readonly Permit[],
   own: readonly Permit[],
   groups: GroupEnds,
 ): readonly Permit[] {
@@ -119,10 +120,10 @@ export function permitsOfGroupAlone(
   const given = allowedBy(linesOfPermits(own))
   const lacking = [
     ...beyond(
-      drafted.filter((one) => !isProxied(one)),
+      wanted.filter((one) => !isProxied(one)),
       given,
     ),
-    ...(own.some(isProxied) ? [] : drafted.filter(isProxied)),
+    ...(own.some(isProxied) ? [] : wanted.filter(isProxied)),
   ]
   return lacking.flatMap((permit) => {
     const groupAt = (end: AccessEnd, group: LabeledPods | undefined): AccessEnd | undefined =>
@@ -137,4 +138,16 @@ export function permitsOfGroupAlone(
 /** Returns the permit as one that ends with its group, or undefined if it names none. */
 export function asOnlyForGroup(permit: Permit): Permit | undefined {
   return groupsOfLine(permit.facts).length === 0 ? undefined : { ...permit, facts: { ...permit.facts, scope: 'group' } }
+}
+
+/**
+ * True if a need has only passed through its group's rule, although a denial or a guarantee forbids that rule.
+ * A merge or a later guarantee leaves such a rule, and the next write narrows it.
+ */
+export function losesRuleOfGroup(before: ClusterAssessment, need: Need): boolean {
+  return (
+    statedCallOf(need) !== undefined &&
+    before.whyMemberOnly(need) === 'forbidden' &&
+    allowedLinesOfNeed(before, need).length === 0
+  )
 }

@@ -31,10 +31,11 @@ import { populationOf } from '#policies/reach/population'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { policiesInFiles } from '#policies/store/workspace'
-import { changeLines } from './change-lines'
-import { checkEdit } from './check-edit'
+import { findIndirectChange } from './access-difference'
 import { followAcceptances } from './follow-acceptances'
-import { applyWithdrawals, isOfOneConnection, splitByOrigin } from './withdraw-rules'
+import { editsOfLinesInside, editsOfRules } from './rule-edits'
+import { rulesWithoutLine } from './stored-lines'
+import { writeEdits } from './write-edits'
 
 /**
  * Returns the files without the rules that allow the pattern. If the rule at one end also serves other connections, it
@@ -58,26 +59,22 @@ export function removePatternAccess(
   }
   const withdrawn = accessToWithdraw(before, pattern)
   const namespaces = namespacesOfPattern(before, pattern).filter((name) => isHeld(before, name))
-  const narrowed = changeLines(before, namespaces, (view, lines) => {
-    const written = accessOf(policiesInFiles(before.workspace, view.namespace))
+  const edits = namespaces.flatMap((namespace) => {
+    const view = viewOf(before, namespace)
     // Cluster DNS is part of a pattern only if the pattern names it.
     const serving = new Set(accessOfParts(before.workspace, servingParts(view, pattern)).map(keyOfRule))
-    const { rules, others } = splitByOrigin(
-      view,
-      within(written, withdrawn).filter((access) => serving.has(keyOfRule(access))),
-    )
-    if (rules.length + others.length === 0) return undefined
-    const permits = within(lines.permits, [...rules, ...others]).filter(isOfOneConnection)
-    return applyWithdrawals(view, lines, [
-      { rules: rules.map((rule) => ({ rule })), permits, parts: partsOfAccess(view, others) },
-    ])
+    const written = accessOf(policiesInFiles(before.workspace, namespace))
+    const inside = within(written, withdrawn).filter((access) => serving.has(keyOfRule(access)))
+    return [
+      ...editsOfRules(view, partsOfAccess(view, rulesWithoutLine(view, inside)), inside),
+      ...editsOfLinesInside(view, inside),
+    ]
   })
+  const narrowed = writeEdits(before, edits)
   const edited = followAcceptances(before, narrowed, assess)
   const after = assess(edited.workspace, before.judged)
-  const [unchosen] = [...edited.paths.keys()].flatMap((name) =>
-    checkEdit(viewOf(before, name), viewOf(after, name), withdrawn),
-  )
-  const problem = unchosen ? `deleting its rules would ${unchosen.effect}` : problemOfRemoval(before, after, pattern)
+  const indirect = findIndirectChange(before, after, edited.paths.keys())
+  const problem = indirect ? `deleting its rules would ${indirect}` : problemOfRemoval(before, after, pattern)
   if (problem !== undefined) throw refuseFlag(flag, `no file was changed, because ${problem}`)
   return edited
 }

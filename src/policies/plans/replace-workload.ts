@@ -2,8 +2,8 @@
 
 import { badRequest } from '#diagnosis/context/query-error'
 import { accessSides } from '#policies/access/access-line'
-import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { hasDefaultDeny, isHeld, viewOf } from '#policies/assessment/namespace-view'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { hasDefaultDeny, heldNamespacesOf, isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { idOfNeed } from '#policies/decisions/ids'
 import { endOfOwner } from '#policies/decisions/pattern-of-need'
 import { inheritedItems } from '#policies/items/codes/workload-replaced'
@@ -31,10 +31,9 @@ import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
 import type { Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
-import type { Workspace } from '#policies/store/workspace'
+import { allowEdits } from '#policies/write/line-edit'
 import { allowItems } from './apply-decisions'
-import { allowPermits, heldNamespacesOf } from './change-lines'
-import type { Choices } from './choose-items'
+import type { ChoiceSetting, TakenChoices } from './choice-step'
 import { linesOfPattern, writeStoredPatterns } from './decide-patterns'
 import type { Listing } from './find-item'
 import { followAcceptances } from './follow-acceptances'
@@ -42,15 +41,14 @@ import { rejectBrokenGuarantees } from './keep-guarantees'
 import { withGroupsOfEnds } from './line-groups'
 import { storedLinesOf } from './stored-lines'
 import { nameOfWorkload, selectorEndOf } from './workload-ends'
-
-type ReplacingSetting = Choices & { readonly assess: Assessor }
+import { writeEdits } from './write-edits'
 
 /** Applies the answer about one replacement, if the choices have any. It returns the choices that remain. */
 export function decideReplacement(
   given: ClusterAssessment,
   { assessment }: Listing,
-  setting: ReplacingSetting,
-): { readonly workspace: Workspace; readonly rest: Choices } | undefined {
+  setting: ChoiceSetting,
+): TakenChoices | undefined {
   const { allow = [], deny = [], assess } = setting
   const replacement = possibleReplacements(assessment).find(
     (one) => [...allow, ...deny].includes(idOfReplacement(one)) && !given.decisions.byId.has(idOfReplacement(one)),
@@ -93,7 +91,7 @@ export function decideReplacement(
   const renamed = assess(stored.workspace, judged)
   const stated = writeStoredPatterns(renamed, [...judged], assess)
   const between = assess(stated, judged)
-  const inherited = allowPermits(between, inheritedPermits(between, replacement))
+  const inherited = writeEdits(between, allowEdits(inheritedPermits(between, replacement)))
   const taken = followAcceptances(between, inherited, assess)
   // The record also has the calls that only other rules have admitted.
   const last = assess(taken.workspace, judged)

@@ -3,10 +3,12 @@
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { sharedExceptItems } from '#policies/items/codes/rule-except'
+import { pathOfPart } from '#policies/items/part-access'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
-import { changeLines } from './change-lines'
+import type { LineEdit } from '#policies/write/line-edit'
 import { renewAcceptances } from './follow-acceptances'
+import { writeEdits } from './write-edits'
 
 export function isRewrite(assessment: ClusterAssessment, id: string): boolean {
   return [...assessment.judged].some((name) => sharedExceptItems(viewOf(assessment, name)).some((one) => one.id === id))
@@ -14,10 +16,12 @@ export function isRewrite(assessment: ClusterAssessment, id: string): boolean {
 
 /** An accepted rule stays accepted, because it admits the same peers. */
 export function rewriteExcepts(before: ClusterAssessment, ids: readonly string[], assess: Assessor): Edited {
-  const edited = changeLines(before, before.judged, (view) => {
-    const parts = sharedExceptItems(view).flatMap(({ id, parts: own }) => (ids.includes(id) ? own : []))
-    return parts.length === 0 ? undefined : { parts: parts.map((part) => ({ ...part, except: [] })) }
-  })
+  const edits = [...before.judged].flatMap((namespace) =>
+    sharedExceptItems(viewOf(before, namespace))
+      .flatMap(({ id, parts }) => (ids.includes(id) ? parts : []))
+      .map((part): LineEdit => ({ kind: 'remove-rule', namespace, path: pathOfPart({ ...part, except: [] }) })),
+  )
+  const edited = writeEdits(before, edits)
   const stored = renewAcceptances(before, assess(edited.workspace, before.judged), edited.paths.keys())
   return editedSince(before.workspace, stored.workspace)
 }

@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import { directions } from '#policies/access/access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { viewOf } from '#policies/assessment/namespace-view'
 import { cutsOfPattern } from '#policies/assessment/stated-cuts'
 import { targetOfView } from '#policies/assessment/target-of-view'
 import { patternsWith } from '#policies/decisions/stated-patterns'
@@ -19,7 +20,7 @@ import { homeFileOf, parseAccessOf, parseTextOf } from '#policies/store/decision
 import type { Permit } from '#policies/store/permits'
 import { keyOfPermit } from '#policies/store/permits'
 import type { Workspace } from '#policies/store/workspace'
-import { accessFileOf, rememberedDirections, storeOf, withStoredFiles } from '#policies/store/workspace'
+import { accessFileOf, isConverted, rememberedDirections, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { platformLineOf, workloadFinderOf } from './describe-cluster'
 import { answeredLinesOf, storedLinesOf } from './stored-lines'
 import { withWaits } from './wait-lines'
@@ -53,8 +54,14 @@ export function storeAccess(
     const stored = storeLines(file, namespaces, { ...setting, platform: first && platformLineOf(first) })
     if (stored.text !== file.text || stored.access !== file.access) files.push(stored)
   }
-  const finished = new Map([...workspace].map(([name, input]) => [name, { ...input, staged: undefined }]))
-  return withStoredFiles(finished, files)
+  return withStoredFiles(workspace, files)
+}
+
+/** Returns the files with those of the namespaces in the present format that lack it. No rule changes. */
+export function convertNamespaces(assessment: ClusterAssessment, namespaces: readonly string[]): Workspace {
+  const { workspace } = assessment
+  const views = namespaces.flatMap((name) => (isConverted(workspace, name) ? [] : viewOf(assessment, name)))
+  return views.length === 0 ? workspace : storeAccess(workspace, assessment, views, workspace, { isConversion: true })
 }
 
 function isEmpty({ lines, line }: StoredNamespace): boolean {

@@ -3,16 +3,18 @@
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
+import type { RuleAccess } from '#policies/access/access-of'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
 import type { Compilation } from '#policies/compile/compile'
-import { compile } from '#policies/compile/compile'
+import { compile, compiledRuleOf } from '#policies/compile/compile'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import { adoptEdits } from '#policies/plans/upgrade/adopt-edits'
 import { adoptRules } from '#policies/plans/upgrade/adopt-rules'
 import { followDecisionsFile } from '#policies/plans/upgrade/follow-decisions'
+import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { withEvidence } from '#policies/reconcile/rule-evidence'
 import { answering, meetsDenial } from '#policies/store/answers'
 import type { StoredFile } from '#policies/store/decision-store'
@@ -26,7 +28,7 @@ import { accessFileOf } from '#policies/store/workspace'
 /** Returns the lines from which the policies were last compiled. Files of an earlier release get theirs from their rules. */
 export function storedLinesOf(view: Assessed): AdoptedLines {
   const { input, namespace, workspace, parsed } = view
-  if (input.staged !== undefined) return input.staged
+
   const file = accessFileOf(workspace, namespace) ?? homeFileOf(input)
   return getOrAdd(known(parsed)(file), namespace, () => {
     const stored = parseAccessOf(file)
@@ -84,3 +86,18 @@ function isDenied({ decisions }: Assessed, line: AccessLine): boolean {
 export const storedRulesOf = memoize(
   (view: Assessed): Compilation => compile(storedLinesOf(view), targetOfView(view).platform),
 )
+
+/** Returns the lines to which the edits of a choice apply. */
+export const currentLinesOf = memoize(
+  (view: Assessed): NamespaceLines => withoutDeniedWaits(view, answeredLinesOf(view)),
+)
+
+/** Returns those rules of a namespace's files that are compiled from no line. A person has written them. */
+export function rulesWithoutLine(view: Assessed, rules: readonly RuleAccess[]): readonly RuleAccess[] {
+  return rules.filter((rule) => !rulesWithLine(view).has(rule))
+}
+
+const rulesWithLine = memoize((view: Assessed): ReadonlySet<RuleAccess> => {
+  const compiled = writtenRulesOf(view).filter((rule) => compiledRuleOf(storedRulesOf(view), rule)?.permits.length)
+  return new Set(compiled.map(({ source }) => source))
+})

@@ -1,14 +1,20 @@
 /** The lines of allowed access from which no rule is compiled, because other policies admit it. */
 
+import { groupBy } from '#base/group-by'
 import { accessIn } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import { joinAccess } from '#policies/access/join-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { beyondStored } from '#policies/assessment/written-rules'
+import { allowedLinesOfNeed, beyondStored } from '#policies/assessment/written-rules'
+import { setOfNeed } from '#policies/decisions/denied-sets'
+import { idOfAccess } from '#policies/decisions/ids'
 import { accessOfNeed, nameOfLine } from '#policies/items/chosen-access'
+import { isUnexplained } from '#policies/items/irregularity'
 import type { Item } from '#policies/items/item'
 import { accessOfParts } from '#policies/items/part-access'
 import type { Need, Widening } from '#policies/needs/need'
+import { isPrediction, ownersOf } from '#policies/needs/need'
+import type { ChosenItem } from './choose-items'
 
 /** Returns a need under every name that a rule can have for its ends. */
 export function notesOfNeed(view: Assessed, need: Need, widening?: Widening): readonly AccessLine[] {
@@ -39,4 +45,27 @@ export function notesOfAccepted(
     reason,
     hasNoRule: true,
   }))
+}
+
+/** Returns the lines of an item's connections that get no rule, because handwritten policies admit them. */
+export function notesOfUnruled(
+  view: Assessed,
+  { connections, widening, reason, by }: ChosenItem & Pick<LineFacts, 'by'>,
+  ruled: ReadonlySet<Need>,
+): readonly AccessLine[] {
+  const isUnruled = (need: Need): boolean =>
+    !ruled.has(need) &&
+    !isPrediction(need) &&
+    ownersOf(need).length > 0 &&
+    view.verdictOf(need).kind === 'allowed' &&
+    allowedLinesOfNeed(view, need).length === 0
+  // The line of a range has that range, and not the recorded connections in it.
+  const wideningOf = (need: Need): Widening | undefined => (setOfNeed(need, widening) ? widening : undefined)
+  const byLine = groupBy(connections.filter(isUnruled), (need) => idOfAccess(need, wideningOf(need)))
+  return [...byLine.values()].flatMap((same) => {
+    const [need] = same
+    // A group that is stated after its flows have left the record must not widen an unexplained call.
+    const scope = by === 'id' && same.some((one) => isUnexplained(view, one)) ? ('member' as const) : undefined
+    return notesOfNeed(view, need, wideningOf(need)).map((line) => ({ ...line, by, reason, scope }))
+  })
 }

@@ -3,7 +3,7 @@
 import { badRequest, FlagError, refuseFlag } from '#diagnosis/context/query-error'
 import { namespacesOfLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { isHeld } from '#policies/assessment/namespace-view'
+import { isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
 import { idOfNeed } from '#policies/decisions/ids'
 import { linesOfWait } from '#policies/decisions/stored-ends'
@@ -18,13 +18,15 @@ import { editDecisionFiles, editDecisions } from '#policies/reconcile/edit-works
 import { editedSince } from '#policies/reconcile/edited-since'
 import { printDecision, printWait, removeDecisionLines } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
-import { changeLines } from './change-lines'
-import { lackingIn } from './check-edit'
+import { allowEdits } from '#policies/write/line-edit'
 import { type Choices, missingItemError, reasonsOf } from './choose-items'
 import { subjectOfNeed } from './decision-lines'
 import { withoutWaits } from './end-waits'
 import { findAllowedItem, findDecidedItem, type Listing, needOfId } from './find-item'
-import { withAnswers, withoutAnswers, withWaits } from './wait-lines'
+import { lackingIn } from './lacking-rules'
+import { currentLinesOf } from './stored-lines'
+import { answerEdits, askAgainEdits, waitEdits, withWaits } from './wait-lines'
+import { writeEdits } from './write-edits'
 
 /** Returns choices in which each asked id is allowed too, because its rules are the same, and the other ids are the `answers`. */
 export function withAskedAllowed<Given extends Choices>(choices: Given): Given {
@@ -69,9 +71,12 @@ export function updateWaits(before: Listing, after: ClusterAssessment, choices: 
   const namespaces = ask
     .flatMap((id) => askedItem(before, id).connections.flatMap(namespacesOf))
     .filter((name) => isHeld(after, name))
-  const marked = changeLines(assess(added.workspace, after.judged), namespaces, (view, own) => ({
-    lines: withWaits(view, own),
-  }))
+  const asked = assess(added.workspace, after.judged)
+  const views = [...new Set(namespaces)].map((name) => viewOf(asked, name))
+  const marked = writeEdits(
+    asked,
+    views.flatMap((view) => waitEdits(view, currentLinesOf(view))),
+  )
   return editedSince(after.workspace, marked.workspace)
 }
 
@@ -89,19 +94,25 @@ function storeAnswers(before: Listing, after: ClusterAssessment, choices: Choice
     ({ by, id, waitId = id }) => by === 'answer' && ask.includes(waitId),
   )
   const namespaces = [...answers.flatMap(namespacesOfAnswer), ...askedAgain.flatMap(namespacesOfLine)]
-  return changeLines(
-    after,
-    namespaces.filter((name) => isHeld(after, name)),
-    (view, lines) => {
-      const own = answers.filter((item) => namespacesOfAnswer(item).includes(view.namespace))
-      const answered = withAnswers(view, withWaits(view, lines), new Map(own.map(({ id }) => [id, reasons.get(id)])))
-      const confirmed = answered.permits.filter(
-        ({ facts: { by, id, waitId = id } }) => by === 'answer' && own.some((item) => item.id === waitId),
-      )
+  const views = [...new Set(namespaces)].flatMap((name) => (isHeld(after, name) ? viewOf(after, name) : []))
+  const edits = views.flatMap((view) => {
+    const { workspace, namespace } = view
+    const own = new Map(
+      answers.flatMap((item) =>
+        namespacesOfAnswer(item).includes(namespace) ? [[item.id, reasons.get(item.id)] as const] : [],
+      ),
+    )
+    const lines = withWaits(view, currentLinesOf(view))
+    const confirmed = lines.permits.filter(({ facts: { verb, id, waitId = id } }) => verb === 'wait' && own.has(waitId))
+    return [
+      ...waitEdits(view, currentLinesOf(view)),
+      ...answerEdits(view, lines, own),
+      ...askAgainEdits(namespace, lines, ask),
       // As with any other --allow, the rules then have all of the line.
-      return { lines: withoutAnswers(answered, ask), allowed: lackingIn(view, confirmed) }
-    },
-  )
+      ...allowEdits(lackingIn(workspace, namespace, { ...lines, permits: confirmed })),
+    ]
+  })
+  return writeEdits(after, edits)
 }
 
 function answeredItems({ items }: Listing, choices: Choices, verb: ChoiceVerb): readonly ListedItem[] {

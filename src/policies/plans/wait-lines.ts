@@ -2,9 +2,10 @@
 
 import { groupBy } from '#base/group-by'
 import { printDay } from '#flows/instant'
-import type { LineFacts } from '#policies/access/access-line'
+import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import { isNote } from '#policies/access/access-line'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { targetOfView } from '#policies/assessment/target-of-view'
 import { isInSet, setOfLine } from '#policies/decisions/denied-sets'
 import { idOfInternetOffer, idOfNeed, idsOfNeed } from '#policies/decisions/ids'
 import { idsOfPresentRange } from '#policies/decisions/range-lines'
@@ -14,16 +15,28 @@ import { teamsOf } from '#policies/items/teams'
 import type { Need } from '#policies/needs/need'
 import type { Wait } from '#policies/store/decisions'
 import type { NamespaceLines } from '#policies/store/permits'
-import { withChangedFacts } from '#policies/store/permits'
+import { applyEdits } from '#policies/write/apply-edits'
+import type { LineEdit } from '#policies/write/line-edit'
+import { factsOfLines, fieldEdits } from '#policies/write/line-edit'
 import { hasSharedLabels } from './denial-lines'
 import { notesOfNeed } from './unruled-lines'
 
 /** Returns the lines with those of each waiting connection marked as such. */
 export function withWaits(view: Assessed, lines: NamespaceLines): NamespaceLines {
-  if (view.decisions.waits.length === 0) return lines
-  const byId = groupBy([...new Set(lines.permits.map(({ facts }) => facts)), ...lines.notes], ({ id }) => id)
+  const setting = {
+    today: printDay(presentTimeOf(view)),
+    platform: targetOfView(view).platform,
+    decisions: view.decisions,
+  }
+  return applyEdits(lines, waitEdits(view, lines), setting)
+}
+
+export function waitEdits(view: Assessed, lines: NamespaceLines): readonly LineEdit[] {
+  const { namespace } = view
+  if (view.decisions.waits.length === 0) return []
+  const byId = groupBy(factsOfLines(lines), ({ id }) => id)
   const marks = new Map<string, Partial<LineFacts>>()
-  const notes = [...lines.notes]
+  const notes: AccessLine[] = []
   for (const need of view.needs) {
     const wait = waitOf(view, need)
     if (wait === undefined || isInWaitingRange(view, wait, need)) continue
@@ -54,7 +67,10 @@ export function withWaits(view: Assessed, lines: NamespaceLines): NamespaceLines
           .map((line) => ({ ...line, ...mark })),
       )
   }
-  return withChangedFacts({ ...lines, notes }, ({ verb, id }) => (verb === 'deny' ? undefined : marks.get(id)))
+  return [
+    ...fieldEdits(namespace, lines, ({ verb, id }) => (verb === 'deny' ? undefined : marks.get(id))),
+    ...notes.map((line): LineEdit => ({ kind: 'add', namespace, line })),
+  ]
 }
 
 /** That line has its mark already. A range that has grown from it is another decision. */
@@ -77,14 +93,14 @@ function markOfWait(view: Assessed, need: Need, { id, since, reason }: Wait): Pa
   }
 }
 
-/** Returns the lines with the owner's answer in place of each of these waits. `reasons` has their ids. */
-export function withAnswers(
+/** Puts the owner's answer in place of each of these waits. `reasons` has their ids. */
+export function answerEdits(
   view: Assessed,
   lines: NamespaceLines,
   reasons: ReadonlyMap<string, string | undefined>,
-): NamespaceLines {
+): readonly LineEdit[] {
   const date = printDay(presentTimeOf(view))
-  return withChangedFacts(lines, ({ verb, id, waitId = id, reason }) =>
+  return fieldEdits(view.namespace, lines, ({ verb, id, waitId = id, reason }) =>
     verb === 'wait' && reasons.has(waitId)
       ? {
           verb: 'allow',
@@ -99,9 +115,9 @@ export function withAnswers(
   )
 }
 
-/** Returns the lines without the earlier answers to these ids, whose owners are asked again. */
-export function withoutAnswers(lines: NamespaceLines, ids: readonly string[]): NamespaceLines {
-  return withChangedFacts(lines, ({ by, id, waitId = id }) =>
+/** Takes back the earlier answers to these ids, whose owners are asked again. */
+export function askAgainEdits(namespace: string, lines: NamespaceLines, ids: readonly string[]): readonly LineEdit[] {
+  return fieldEdits(namespace, lines, ({ by, id, waitId = id }) =>
     by === 'answer' && ids.includes(waitId) ? { by: 'id', answeredBy: undefined } : undefined,
   )
 }

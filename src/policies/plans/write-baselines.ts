@@ -1,6 +1,7 @@
 /** Stores and withdraws the lines for every pod: the baselines, and the DNS proxy. */
 
-import { directions, podsIn } from '#policies/access/access'
+import type { AccessEnd } from '#policies/access/access'
+import { accessPort, directions, podsIn } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { beforeAnyDecision } from '#policies/assessment/assess-cluster'
 import {
@@ -10,7 +11,7 @@ import {
   idOfBaseline,
   oppositeOf,
 } from '#policies/assessment/baselines'
-import { hasDefaultDeny, isHeld, unlabeledPodOf, viewOf } from '#policies/assessment/namespace-view'
+import { hasDefaultDeny, heldNamespacesOf, isHeld, unlabeledPodOf, viewOf } from '#policies/assessment/namespace-view'
 import { lacksDnsProxy } from '#policies/items/codes/dns-proxy-offered'
 import { type OpenRulesView, openItems } from '#policies/items/codes/rule-open'
 import type { Acceptance, Item } from '#policies/items/item'
@@ -19,17 +20,18 @@ import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { anyNamespace } from '#policies/record/required-labels'
-import type { PeerRule } from '#policies/rules/peer-rules'
-import { rulePeerOfOwner } from '#policies/rules/peer-rules'
-import type { RulePeer } from '#policies/rules/rule-draft'
 import { titleOfDecision } from '#policies/store/decisions'
 import { printDecision } from '#policies/store/decisions-text'
 import { dnsProxyId } from '#policies/store/item-id'
 import type { Permit } from '#policies/store/permits'
-import { allowPermits, heldNamespacesOf, withdrawIds } from './change-lines'
+import { allowEdits } from '#policies/write/line-edit'
 import type { Choices } from './choose-items'
-import { draftPermits, permitsForDns, rejectUnchosen } from './draft-permits'
+import { deleteEdits } from './closing-edits'
 import { followAcceptances } from './follow-acceptances'
+import type { AllowedPeer } from './permits-of-rules'
+import { permitsForDns, permitsOfAddition, rejectUnchosen } from './permits-of-rules'
+import { selectorEndOf } from './workload-ends'
+import { writeEdits } from './write-edits'
 
 export type BaselineOffer = NonNullable<Item['offer']>
 
@@ -64,7 +66,7 @@ export function writeOffers(
       lookups: ['*'],
     }),
   )
-  const edited = allowPermits(before, [...ofBaselines, ...ofProxy])
+  const edited = writeEdits(before, allowEdits([...ofBaselines, ...ofProxy]))
   const after = assess(edited.workspace, before.judged)
   const reasonOf = (baseline: Baseline | undefined): string | undefined =>
     baseline && reasons?.get(idOfBaseline(baseline))
@@ -93,7 +95,7 @@ export function writeOffers(
 /** Undoes baselines. The connections that depended on them, and that nobody has allowed, become items again. */
 export function withdrawBaselines(given: ClusterAssessment, baselines: readonly Baseline[], assess: Assessor): Edited {
   const ids = baselines.map(idOfBaseline)
-  const edited = followAcceptances(given, withdrawIds(given, ids), assess)
+  const edited = followAcceptances(given, writeEdits(given, deleteEdits(given, ids)), assess)
   const lines = heldNamespacesOf(given).flatMap((namespace) => ids.map((id) => ({ namespace, id })))
   const { workspace } = removeDecisions(edited.workspace, lines)
   return editedSince(given.workspace, workspace)
@@ -109,26 +111,17 @@ function permitsOfBaseline(
   const { direction, peer: owner, protocol, port } = baseline
   const title = titleOfDecision({ subject: connectionOfBaseline(baseline) })
   const facts = { verb: 'allow', id: idOfBaseline(baseline), title, by: 'baseline', reason } as const
-  const rulesFor = (peer: RulePeer | undefined) => (): readonly PeerRule[] =>
-    peer === undefined ? [] : [{ peer, ports: [{ protocol, port }] }]
+  const peersOf = (end: AccessEnd | undefined): readonly AllowedPeer[] =>
+    end === undefined ? [] : [{ ends: [end], ports: [accessPort(protocol, port)] }]
   const atPods = namespaces
     .map((name) => viewOf(assessment, name))
     .filter((view) => hasDefaultDeny(view, direction) && !allowsBaseline(view, baseline, view.unlabeledPod, direction))
-    .flatMap((view) =>
-      draftPermits(
-        view,
-        { direction, needsCilium: false, rules: rulesFor(rulePeerOfOwner(view.inventory, owner)?.peer) },
-        facts,
-      ),
-    )
+    .flatMap((view) => permitsOfAddition(view, { direction, peers: peersOf(selectorEndOf(view, owner)) }, facts))
   if (!isHeld(assessment, owner.namespace)) return atPods
   const view = viewOf(assessment, owner.namespace)
   if (allowsBaseline(view, baseline, unlabeledPodOf(view, 'any namespace'), oppositeOf(direction))) return atPods
-  const rules = rulesFor({ kind: 'pods', namespace: anyNamespace, labels: {}, expressions: [] })
-  return [
-    ...atPods,
-    ...draftPermits(view, { owner, direction: oppositeOf(direction), needsCilium: false, rules }, facts),
-  ]
+  const atPeer = { owner, direction: oppositeOf(direction), peers: peersOf(podsIn(anyNamespace)) }
+  return [...atPods, ...permitsOfAddition(view, atPeer, facts)]
 }
 
 /**

@@ -7,9 +7,8 @@ import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import { directions, subjectSideOf } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { beforeAnyDecision } from '#policies/assessment/assess-cluster'
 import type { NamespacePolicies } from '#policies/assessment/namespace-view'
-import { type Assessed, hasDefaultDeny, isHeld, viewOf } from '#policies/assessment/namespace-view'
+import { type Assessed, isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { cutsOfPattern, namespacesWithRulesOf } from '#policies/assessment/stated-cuts'
 import { denialsAround } from '#policies/decisions/decided-needs'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
@@ -17,11 +16,8 @@ import { describeCut } from '#policies/items/codes/pattern-denied'
 import { openItems } from '#policies/items/codes/rule-open'
 import { wideItems } from '#policies/items/codes/rule-wide'
 import type { Acceptance } from '#policies/items/item'
-import { accessOfPattern } from '#policies/items/pattern-access'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import { needTitle } from '#policies/needs/need'
-import { isPods, type Pattern, printPattern } from '#policies/patterns/pattern'
-import { joinRanges } from '#policies/patterns/port-sets'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
 import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
@@ -32,13 +28,17 @@ import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
 import { overridesNamespaces } from '#policies/trial/affected-policies'
-import { allowPermits, changeLines, withdrawIds } from './change-lines'
-import { checkEdit, losesRuleOfGroup } from './check-edit'
-import { draftPermits, rejectUnchosen } from './draft-permits'
+import type { LineEdit } from '#policies/write/line-edit'
+import { allowEdits } from '#policies/write/line-edit'
+import { findIndirectChange } from './access-difference'
+import { deleteEdits } from './closing-edits'
 import { followAcceptances, withdrawnAcceptances } from './follow-acceptances'
 import { inEveryFile } from './in-every-file'
+import { losesRuleOfGroup } from './line-groups'
 import { endedWideAcceptances } from './open-questions'
-import { rulesOfPattern } from './pattern-rules'
+import { permitsOfPattern } from './permits-of-pattern'
+import { currentLinesOf } from './stored-lines'
+import { writeEdits } from './write-edits'
 
 /** `problem` completes "the rules would". */
 export type WrittenPattern = Edited & { readonly problem?: string | undefined }
@@ -47,7 +47,10 @@ export function writePattern(before: ClusterAssessment, stated: StatedPattern, a
   const { pattern } = stated
   const problem = describeOverridingDenial(before, cutsOfPattern(before, pattern))
   if (problem !== undefined) return { workspace: before.workspace, paths: new Map(), problem }
-  const written = allowPermits(before, permitsOfPattern(before, stated, namespacesWithRulesOf(before, pattern)))
+  const written = writeEdits(
+    before,
+    allowEdits(permitsOfPattern(before, stated, namespacesWithRulesOf(before, pattern))),
+  )
   const after = assess(written.workspace, before.judged)
   const [cut] = cutsOfPattern(after, pattern)
   return {
@@ -66,16 +69,20 @@ export function writePatternWhileClosing(
   const writable = namespaces.filter((name) => viewOf(before, name).parsed.templated.length === 0)
   const byNamespace = groupBy(permitsOfPattern(before, stated, writable), (permit) => namespaceOfPermit(permit) ?? '')
   if (byNamespace.size === 0) return undefined
-  const written = changeLines(before, byNamespace.keys(), ({ namespace }, lines) => {
-    const allowed = byNamespace.get(namespace) ?? []
+  const edits = [...byNamespace].flatMap(([namespace, allowed]): readonly LineEdit[] => {
+    const { permits } = currentLinesOf(viewOf(before, namespace))
     // Before its default deny, a namespace has had the rules for each workload with the pattern's labels.
     const isReplaced = (permit: Permit): boolean =>
       permit.facts.id === stated.id &&
       allowed.some(
         (one) => one.direction === permit.direction && one.facts.workloads?.[subjectSideOf(one)] === undefined,
       )
-    return { lines: { ...lines, permits: lines.permits.filter((permit) => !isReplaced(permit)) }, allowed }
+    const replaced = permits
+      .filter(isReplaced)
+      .map((permit): LineEdit => ({ kind: 'replace', namespace, permit, by: [] }))
+    return [...replaced, ...allowEdits(allowed)]
   })
+  const written = writeEdits(before, edits)
   const after = assess(written.workspace, before.judged)
   if (findUnchosen(before, after, written) !== undefined) return undefined
   const accepted = withAcceptances(before, after, written, stated)
@@ -86,7 +93,7 @@ export function writePatternWhileClosing(
 
 /** Undoes an allowed pattern: removes its lines, and the acceptances of its rules. */
 export function withdrawPattern(before: ClusterAssessment, stated: StatedPattern, assess: Assessor): Edited {
-  const narrowed = followAcceptances(before, withdrawIds(before, [stated.id]), assess)
+  const narrowed = followAcceptances(before, writeEdits(before, deleteEdits(before, [stated.id])), assess)
   const between = assess(narrowed.workspace, before.judged)
   const ended = [...narrowed.paths.keys()].flatMap((namespace) => endedAcceptances(before, between, namespace))
   // Its exceptions end with it, so that a typed line cannot use them later.
@@ -116,50 +123,6 @@ function endedAcceptances(
     pendingAcceptances({ ...viewOf(assessment, namespace), decisions: noDecisions }).map(({ id }) => id)
   const remaining = new Set(idsIn(after))
   return idsIn(before).flatMap((id) => (remaining.has(id) ? [] : { namespace, id }))
-}
-
-/** Returns the permits that a pattern needs in these namespaces, whatever other decisions admit. */
-export function permitsOfPattern(
-  assessment: ClusterAssessment,
-  stated: StatedPattern,
-  namespaces: readonly string[],
-): readonly Permit[] {
-  const { id, text: title, reason, pattern } = stated
-  const alone = beforeAnyDecision(assessment)
-  const cuts = cutsOfPattern(alone, pattern).filter(({ namespace }) => namespaces.includes(namespace))
-  const byEnd = groupBy(cuts, ({ namespace, direction, leg }) => `${namespace} ${direction} ${printPattern(leg)}`)
-  const permits = [...byEnd.values()].flatMap((own) => {
-    const [{ namespace, direction, leg }] = own
-    const view = viewOf(alone, namespace)
-    const { rules, needsCilium } = rulesOfPattern(view, withMissingPorts(leg, own), direction)
-    const end = direction === 'egress' ? leg.client : leg.server
-    // A policy for labels would isolate the pods that no default deny has closed yet.
-    const subjects =
-      end.kind === 'labels' && hasDefaultDeny(view, direction)
-        ? [{ subjects: { namespace, labels: end.labels } }]
-        : ownersOf(own).map((owner) => ({ owner }))
-    return subjects.flatMap((subject) =>
-      draftPermits(
-        view,
-        { ...subject, direction, needsCilium, rules: () => rules },
-        { verb: 'allow', id, title, by: 'pattern', reason },
-      ),
-    )
-  })
-  if (permits.length > 0) rejectUnchosen(assessment, permits, accessOfPattern(assessment, pattern))
-  return permits
-}
-
-/** Adds a mesh's tunnel ports. The application's ports stay, because a pod uses them before it is enrolled. */
-function withMissingPorts(leg: Pattern, cuts: readonly PolicyCheck[]): Pattern {
-  const { server, ports } = leg
-  if (!isPods(server) || ports?.protocol !== 'TCP' || ports.ranges === 'any') return leg
-  const ranges = joinRanges([...ports.ranges, ...cuts.flatMap((cut) => cut.ports.get('TCP') ?? [])])
-  return { ...leg, ports: { ...ports, ranges } }
-}
-
-function ownersOf(cuts: readonly PolicyCheck[]): readonly NonNullable<PolicyCheck['owner']>[] {
-  return [...new Set(cuts.flatMap(({ owner }) => owner ?? []))]
 }
 
 /** Names a cluster-wide policy that denies one of the cuts, whatever a namespace allows. */
@@ -194,8 +157,8 @@ function describeRemainingCut(after: Pick<ClusterAssessment, 'judged' | 'workspa
 
 /** Returns the first thing that the edit would change besides allowing the pattern. */
 function findUnchosen(before: ClusterAssessment, after: ClusterAssessment, { paths }: Edited): string | undefined {
-  const [unchosen] = [...paths.keys()].flatMap((name) => checkEdit(viewOf(before, name), viewOf(after, name)))
-  if (unchosen !== undefined) return unchosen.effect
+  const indirect = findIndirectChange(before, after, paths.keys())
+  if (indirect !== undefined) return indirect
   const lost = [...paths.keys()]
     .flatMap((namespace) => before.clusterNeeds.byNamespace.get(namespace) ?? [])
     .filter((need) => before.verdictOf(need).kind === 'allowed' && after.verdictOf(need).kind !== 'allowed')

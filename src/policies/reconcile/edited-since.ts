@@ -3,9 +3,12 @@
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { namespacesOfLine } from '#policies/access/access-line'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import { deletedFile, isKustomization, namespaceOf } from '#policies/files/policy-manifest'
-import { homeFileOf } from '#policies/store/decision-store'
+import type { StoredRow } from '#policies/store/access-file'
+import type { StoredFile } from '#policies/store/decision-store'
+import { homeFileOf, parseAccessOf } from '#policies/store/decision-store'
 import { accessPathOf } from '#policies/store/decisions'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { accessFileOf, parseInput, storeOf } from '#policies/store/workspace'
@@ -32,12 +35,22 @@ export function editedSince(given: Workspace, workspace: Workspace): Edited {
     const homes = readers.filter(
       ([namespace, input]) => accessFileOf(workspace, namespace)?.path === path || homeFileOf(input).path === path,
     )
-    const deciding = homes.filter(
-      ([namespace, { staged }]) => paths.has(namespace) || staged !== given.get(namespace)?.staged,
-    )
+    const named = homes.length > 1 ? namespacesOfChangedRows(old, file) : new Set()
+    const deciding = homes.filter(([namespace]) => paths.has(namespace) || named.has(namespace))
     for (const [namespace] of deciding.length > 0 ? deciding : [...homes, ...readers].slice(0, 1)) add(namespace, texts)
   }
   return { workspace, paths }
+}
+
+function namespacesOfChangedRows(old: StoredFile | undefined, file: StoredFile): ReadonlySet<string> {
+  if (old?.access === file.access) return new Set()
+  const [before = [], after = []] = [old, file].map((one) => one && parseAccessOf(one).rows)
+  const onlyIn = (rows: readonly StoredRow[], others: readonly StoredRow[]): readonly StoredRow[] => {
+    const texts = new Set(others.map(({ text }) => text))
+    return rows.filter(({ text }) => !texts.has(text))
+  }
+  const changed = [...onlyIn(before, after), ...onlyIn(after, before)]
+  return new Set(changed.flatMap(({ lines }) => lines.flatMap(namespacesOfLine)))
 }
 
 type NamedInput = readonly [namespace: string, input: NamespaceInput]

@@ -4,16 +4,22 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { directions, podsIn } from '#policies/access/access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
-import { changeLines } from '#policies/plans/change-lines'
-import { permitsForDns, rejectUnchosen } from '#policies/plans/draft-permits'
+import { permitsForDns, rejectUnchosen } from '#policies/plans/permits-of-rules'
+import { writeDefaultDenies } from '#policies/plans/write-edits'
 import { factsOfDns } from '#policies/store/platform'
 import type { Workspace } from '#policies/store/workspace'
 import { rememberedDirections } from '#policies/store/workspace'
+import { allowEdits } from '#policies/write/line-edit'
 
-/** `closed` has the directions that the review closes in each namespace, and `assumed` those whose default deny the files lack. */
-export type Closing = { readonly workspace: Workspace } & Readonly<
-  Record<'closed' | 'assumed', ReadonlyMap<string, readonly Direction[]>>
->
+export type Closing = {
+  readonly workspace: Workspace
+  /** The directions that the review closes in each namespace. */
+  readonly closed: ReadonlyMap<string, readonly Direction[]>
+  /** Those whose default deny the files lack. */
+  readonly assumed: ReadonlyMap<string, readonly Direction[]>
+  /** The namespaces among those in which a hand edit stops every write. */
+  readonly refused: ReadonlySet<string>
+}
 
 export function assumeDefaultDeny(
   given: ClusterAssessment,
@@ -30,14 +36,13 @@ export function assumeDefaultDeny(
     closed.set(view.namespace, own)
     if (missing.length > 0) assumed.set(view.namespace, missing)
   }
-  // A closed namespace is left out, because making the lines of an earlier release's files takes long.
-  const edited = changeLines(given, assumed.keys(), (view) => {
-    const missing = assumed.get(view.namespace) ?? []
-    const allowed = missing.includes('egress')
-      ? permitsForDns(view, podsIn(view.namespace), factsOfDns(view.namespace))
+
+  const closing = [...assumed].map(([namespace, closes]) => {
+    const queries = closes.includes('egress')
+      ? permitsForDns(viewOf(given, namespace), podsIn(namespace), factsOfDns(namespace))
       : []
-    rejectUnchosen(given, allowed, [])
-    return { closes: missing, allowed }
+    rejectUnchosen(given, queries, [])
+    return { namespace, closes, edits: allowEdits(queries) }
   })
-  return { workspace: edited.workspace, closed, assumed }
+  return { ...writeDefaultDenies(given, closing), closed, assumed }
 }

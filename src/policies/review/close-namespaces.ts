@@ -22,17 +22,26 @@ import { isDeclared, type Need, ownersOf, subjectOf } from '#policies/needs/need
 import { testedId } from '#policies/plans/allow-tested'
 import { applyDecisions, type Decided } from '#policies/plans/apply-decisions'
 import { checkDenyPolicies } from '#policies/plans/check-deny-policies'
+import type { ChoiceStep, TakenChoices } from '#policies/plans/choice-step'
 import { type Choices, chooseItems, reasonsOf } from '#policies/plans/choose-items'
-import { decideAhead } from '#policies/plans/decide-ahead'
-import { type DecidedPatterns, decidePatterns, writeStoredPatterns } from '#policies/plans/decide-patterns'
+import { takeGroups } from '#policies/plans/decide-groups'
+import {
+  type DecidedPatterns,
+  decidePatterns,
+  takePatternOffers,
+  writeStoredPatterns,
+} from '#policies/plans/decide-patterns'
 import { expandTested } from '#policies/plans/expand-tested'
 import { findDecidedItem, findOpenItem, type Listing, needOfId, only } from '#policies/plans/find-item'
 import { finishWrite } from '#policies/plans/finish-write'
 import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
+import { decideReplacement } from '#policies/plans/replace-workload'
 import { withTriedChoices } from '#policies/plans/try-choices'
 import { askedItem } from '#policies/plans/update-waits'
 import { type BaselineOffer, withdrawBaselines, writeOffers } from '#policies/plans/write-baselines'
+import { rejectHandEdits } from '#policies/plans/write-edits'
 import type { Edited } from '#policies/reconcile/edit-workspace'
+import { editDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import type { NeedVerdict, Obstacle } from '#policies/standing/judge-need'
 import type { StatedGroup } from '#policies/store/decisions'
@@ -114,7 +123,7 @@ export function closeNamespaces(
           given: assess(stated.workspace, judged),
           setting: { ...setting, ...stated.ids, shown: shownBefore(given, judged, setting, stated) },
         }
-  const outcome = decideListed(decideEachAhead(withoutBaselines(withPatterns, judged), judged), judged)
+  const outcome = decideListed(takeSteps(withoutBaselines(withPatterns, judged), judged), judged)
   const { assessment, items, edited, repeatable = [] } = outcome
   const ofPatterns = patternsInScope(assessment, setting.namespace).flatMap((one) =>
     patternItems(assessment, one, statesOfReview(assessment)),
@@ -177,9 +186,7 @@ function withoutBaselines({ given, setting }: WriteStage, judged: ReadonlySet<st
 function listUndecided(given: ClusterAssessment, judged: ReadonlySet<string>, setting: ClosingSetting): Undecided {
   const { assess, direction } = setting
   const denying = assumeDefaultDeny(given, [...judged], direction)
-  const closed = [...denying.assumed.keys()].filter(
-    (name) => denying.workspace.get(name)?.staged?.refusal === undefined,
-  )
+  const closed = [...denying.assumed.keys()].filter((name) => !denying.refused.has(name))
   const offered = withOffers(denying, { offers: takenBaselines(given), namespaces: closed }, judged, setting)
   const closing =
     given.decisions.patterns.length === 0
@@ -205,8 +212,10 @@ function tried(outcome: Outcome, assess: Assessor): Outcome {
   return { ...outcome, items: withTriedChoices(outcome.assessment, outcome.items, assess) }
 }
 
-/** Takes the choices that change the rules of the others, one kind at a time, and lists the items again after each. */
-function decideEachAhead(first: WriteStage, judged: ReadonlySet<string>): Listed {
+const choiceSteps: readonly ChoiceStep[] = [decideReplacement, takeGroups, takePatternOffers]
+
+/** Takes the choices that change the items of the others, one kind at a time, and lists the items again after each. */
+function takeSteps(first: WriteStage, judged: ReadonlySet<string>): Listed {
   for (let stage = first; ; ) {
     const { given, setting } = stage
     const { closing, before: listed } = listUndecided(given, judged, setting)
@@ -216,9 +225,12 @@ function decideEachAhead(first: WriteStage, judged: ReadonlySet<string>): Listed
     const shown = setting.shown ?? { listing: listed, ids }
     const before = { ...listed, shown: setting.shown }
     for (const id of setting.ask ?? []) askedItem(before, id)
-    const ahead = decideAhead(given, before, { ...setting, shown })
-    if (ahead === undefined) return { ...common, before, shown }
-    stage = { given: setting.assess(ahead.workspace, judged), setting: { ...setting, ...ahead.rest } }
+    const taken = choiceSteps.reduce<TakenChoices | undefined>(
+      (result, step) => result ?? step(given, before, { ...setting, shown }),
+      undefined,
+    )
+    if (taken === undefined) return { ...common, before, shown }
+    stage = { given: setting.assess(taken.workspace, judged), setting: { ...setting, shown, ...taken.rest } }
   }
 }
 
@@ -244,13 +256,14 @@ function decideListed(listed: Listed, judged: ReadonlySet<string>): Outcome {
     direction === undefined
       ? []
       : [...judged].map((namespace) => ({ namespace, line: `direction ${namespace} ${direction}` }))
-  const { taken, settled, leftOut, ...decided } = applyDecisions(before, { ...setting, allow }, assess, notes)
+  const { taken, settled, leftOut, ...decided } = applyDecisions(before, { ...setting, allow }, assess)
   const resolving = withClusterDns(assess(decided.workspace, judged), decided.paths.keys())
-  const workspace = updateOpenLines(shown, assess(resolving, judged), setting, taken)
+  const { workspace } = editDecisions(updateOpenLines(shown, assess(resolving, judged), setting, taken), notes)
   // The default deny of a template is written by hand.
   const isWritten = (namespace: string): boolean => viewOf(given, namespace).parsed.templated.length === 0
   const assumed = new Map([...closing.assumed].filter(([namespace]) => !isWritten(namespace)))
   const after = undecided(assess(workspace, judged), { ...closing, assumed }, workspace)
+  for (const namespace of closing.refused) rejectHandEdits(viewOf(after.assessment, namespace))
   rejectBrokenGuarantees(shown.assessment, after.assessment)
   return {
     ...tried(after, assess),
@@ -300,7 +313,7 @@ function repair(
     ...undecided(setting.assess(given.workspace, judged), closing, given.workspace),
     shown: setting.shown,
   }
-  const decided = applyDecisions(before, setting, setting.assess, [])
+  const decided = applyDecisions(before, setting, setting.assess)
   const workspace = updateOpenLines(before, setting.assess(decided.workspace, judged), setting, [])
   const after = undecided(setting.assess(workspace, judged), closing, workspace)
   rejectBrokenGuarantees(before.assessment, after.assessment)

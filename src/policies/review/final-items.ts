@@ -21,6 +21,7 @@ import { needTitle, portTitle } from '#policies/needs/need'
 import { singlePort } from '#policies/patterns/port-sets'
 import { isClusterDns } from '#policies/patterns/server-ports'
 import { labelsText } from '#policies/record/required-labels'
+import { patternWithId } from '#policies/store/decisions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { claimsOf } from './state-claims'
 
@@ -81,8 +82,10 @@ export function rejectNewCounterexamples(before: ClusterAssessment, after: Clust
   for (const guarantee of patternsWith(after, 'deny')) {
     const [first] = counterexamplesOf(after, guarantee, { ...before, decisions: after.decisions })
     if (first === undefined) continue
+    // The command can have moved the line.
+    const { places = [] } = patternWithId(before.decisions, guarantee.id) ?? {}
     const remedy = isClusterDns(after, first.pair.target.endpoint)
-      ? `A default deny lets every pod reach cluster DNS. Delete the guarantee in ${guarantee.places.join(' and ') || 'this command'}, or close only ingress with --direction ingress.`
+      ? `A default deny lets every pod reach cluster DNS. Delete the guarantee in ${places.join(' and ') || 'this command'}, or close only ingress with --direction ingress.`
       : 'Leave that connection out, or make it an exception.'
     throw badRequest(
       `no file was changed, because the edit would allow the recorded connection ${titleOfConnection(after, first)}, against the guarantee '${guarantee.text}'\n${remedy}`,

@@ -33,6 +33,7 @@ import { type Choices, reasonsOf } from '#policies/plans/choose-items'
 import { decidePatterns } from '#policies/plans/decide-patterns'
 import { finishWrite } from '#policies/plans/finish-write'
 import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
+import { idsOfLinesIn } from '#policies/plans/line-choices'
 import { withTriedChoices } from '#policies/plans/try-choices'
 import { updateWaits } from '#policies/plans/update-waits'
 import type { Edited } from '#policies/reconcile/edit-workspace'
@@ -49,7 +50,8 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
   const stated = decidePatterns(given, judged, setting)
   const before = listUnrecorded(assess(stated?.workspace ?? given.workspace, judged), namespace)
   const ids = { ...setting, ...stated?.ids }
-  rejectChoicesForRecord(ids)
+  const ofLines = idsOfLinesIn(before.assessment, ids)
+  rejectChoicesForRecord({ ...ids, remove: ids.remove?.filter((id) => !ofLines.includes(id)) })
   const hasIds = choiceVerbs.some((verb) => ids[verb]?.length)
   const { workspace } = hasIds ? decideUnrecorded(before, ids, assess) : before.edited
   const after = hasIds ? listUnrecorded(assess(workspace, judged), namespace) : before
@@ -71,7 +73,7 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
 function decideUnrecorded(listed: Outcome, choices: Choices, assess: Assessor): Pick<Edited, 'workspace'> {
   const { assessment } = listed
   const before = { ...listed, items: [...listed.items, ...waitingItems(assessment)] }
-  const decided = applyDecisions(before, choices, assess, [])
+  const decided = applyDecisions(before, choices, assess)
   return updateWaits(before, assess(decided.workspace, assessment.judged), choices, assess)
 }
 

@@ -45,7 +45,6 @@ import { chooseUnused, removesUnused, type UnusedRemoval, withUnusedIds } from '
 import { replacingChartPolicies } from './replace-chart-policies'
 import { type NamespaceReport, type ReportSetting, reportNamespace } from './report-namespace'
 import { rejectUnknownTeam } from './team-sheet'
-import { withLineChoices } from './with-line-choices'
 import { withSetLines } from './with-set-lines'
 
 export type ClusterRequest = ReviewOptions & {
@@ -180,16 +179,14 @@ function decideFiles(
   return withSetLines(given, setting, (files) => decideChoices(files, setting, decide))
 }
 
-/** Runs `decide` after the choices that name only stored lines, and brings the copies of the decisions up to date. */
+/** Runs `decide`, and brings the copies of the decisions up to date. */
 function decideChoices(
   given: ClusterAssessment,
   setting: ClusterSetting,
   decide: (files: ClusterAssessment, setting: ClusterSetting) => Outcome,
 ): Outcome {
   const review = (start: ClusterAssessment, own: ClusterSetting): Outcome =>
-    withLineChoices(start, own, (files, others) =>
-      keepCopiesCurrent(files, { ...own, ...others }, (choices) => decide(files, { ...own, ...others, ...choices })),
-    )
+    keepCopiesCurrent(start, own, (choices) => decide(start, { ...own, ...choices }))
   const outcome = review(given, setting)
   const removals = rememberRemovals(given, outcome.assessment, outcome.edited.workspace, setting)
   if (removals.paths.size === 0) return outcome

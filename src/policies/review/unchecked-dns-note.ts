@@ -10,12 +10,13 @@ import type { Assessed } from '#policies/assessment/namespace-view'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { isClusterDns } from '#policies/needs/dns-needs'
-import { allowPermits } from '#policies/plans/change-lines'
-import { permitsForDns } from '#policies/plans/draft-permits'
+import { permitsForDns } from '#policies/plans/permits-of-rules'
+import { writeEdits } from '#policies/plans/write-edits'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { factsOfDns } from '#policies/store/platform'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles } from '#policies/store/workspace'
+import { allowEdits } from '#policies/write/line-edit'
 
 export function uncheckedDnsNote(view: Assessed): readonly Finding[] {
   if (!mayLackDns(view)) return []
@@ -33,7 +34,7 @@ export function withClusterDns(assessment: ClusterAssessment, namespaces: Iterab
     .map((namespace) => viewOf(assessment, namespace))
     .filter((view) => mayLackDns(view) && compiledNamespaceOf(view.workspace, view.namespace)?.line.egress !== 'closed')
     .flatMap((view) => permitsForDns(view, podsIn(view.namespace), factsOfDns(view.namespace)))
-  return permits.length === 0 ? assessment.workspace : allowPermits(assessment, permits).workspace
+  return permits.length === 0 ? assessment.workspace : writeEdits(assessment, allowEdits(permits)).workspace
 }
 
 /** With `dns=none`, a person has chosen that. */

@@ -24,11 +24,22 @@ export function addLookups(
   drafts: WorkloadRuleDrafts,
   serviceNames: readonly string[],
 ): boolean {
-  const lookups = lookupsOfSubject(policyIndex, subject)
   const names = [...drafts.egress.values()].flatMap(({ peer }) => (peer.kind === 'fqdn' ? peer.name : []))
-  const missing = [...new Set([...names, ...serviceNames])].filter((name) => !lookups?.isSeen(name))
-  if (missing.length > 0 && lookups?.limitedBy) drafts.lookups = missing.sort(compareText)
-  return missing.length > 0
+  const missing = missingLookups(policyIndex, subject, [...names, ...serviceNames])
+  if (missing !== undefined && !missing.includes('*')) drafts.lookups = missing
+  return missing !== undefined
+}
+
+/** Returns what the DNS proxy must also pass for these names: `*`, or only the names if the subject's policies limit its lookups. */
+export function missingLookups(
+  policyIndex: PolicyIndex,
+  subject: EndpointClass,
+  names: readonly string[],
+): readonly string[] | undefined {
+  const lookups = lookupsOfSubject(policyIndex, subject)
+  const missing = [...new Set(names)].filter((name) => !lookups?.isSeen(name))
+  if (missing.length === 0) return undefined
+  return lookups?.limitedBy ? missing.sort(compareText) : ['*']
 }
 
 /** A name that already had several addresses will get others, which a rule for the recorded ones denies. */

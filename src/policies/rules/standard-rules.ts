@@ -6,6 +6,7 @@ import { dnsServiceKeys } from '#network/dns/cluster-nameservers'
 import { firstNameserverOf, nodeNameserver } from '#network/dns/own-nameservers'
 import { calledServiceOfPeer } from '#network/policy/audit/called-service'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
+import type { LabelSelector } from '#objects/model/selector'
 import type { PodInventory } from '#policies/record/select-pods'
 import { rulesOfPeer } from './peer-rules'
 import { addRule, portText, type RuleDraftAddition, type RuleDrafts, type RulePeer } from './rule-draft'
@@ -22,12 +23,25 @@ export function allowTunnelAddresses(
 ): void {
   for (const { peer, ports, newest } of [...ingress.values()]) {
     if (peer.kind !== 'host' || peer.node === null) continue
-    for (const address of addressesOf?.(peer.node) ?? []) {
-      if (address.includes(':') !== peer.address.includes(':') || address === peer.address) continue
+    for (const address of tunnelsOfClient(peer, addressesOf)) {
       const tunnel = { ...peer, address, isNode: false, title: `tunnel address of node ${peer.node}` }
       addRule(ingress, { peer: tunnel, ports: [...ports.values()].map(({ port }) => port), time: newest, isOwn: true })
     }
   }
+}
+
+/** Returns the further addresses from which a client on a node can arrive. */
+export function tunnelsOfClient(
+  peer: RulePeer,
+  addressesOf: ((node: string) => readonly string[]) | undefined,
+): readonly string[] {
+  if (peer.kind !== 'host' || peer.node === null) return []
+  const isSameFamily = (address: string): boolean => address.includes(':') === peer.address.includes(':')
+  return (addressesOf?.(peer.node) ?? []).filter((address) => isSameFamily(address) && address !== peer.address)
+}
+
+export function selectsClusterDns(namespace: string, { matchLabels }: LabelSelector): boolean {
+  return namespace === usual.namespace && matchLabels['k8s-app'] === usual.labels['k8s-app']
 }
 
 const usual = { namespace: 'kube-system', labels: { 'k8s-app': 'kube-dns' } } as const
@@ -35,8 +49,7 @@ const usual = { namespace: 'kube-system', labels: { 'k8s-app': 'kube-dns' } } as
 /** Adds the DNS rules to the egress of each workload, except cluster DNS itself. */
 export function allowDns(rules: readonly RuleDraftAddition[], all: readonly WorkloadRuleDrafts[]): void {
   for (const { target, egress, dnsPorts } of all) {
-    const { matchLabels } = target.selector
-    if (target.namespace === usual.namespace && matchLabels['k8s-app'] === usual.labels['k8s-app']) continue
+    if (selectsClusterDns(target.namespace, target.selector)) continue
     for (const rule of rules) addRule(egress, rule)
     for (const port of rules.flatMap(({ ports }) => ports)) dnsPorts.add(portText(port))
   }

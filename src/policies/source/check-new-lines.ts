@@ -18,6 +18,7 @@ import type { CompiledRule } from '#policies/compile/compiled-rule'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { parseAccessOf } from '#policies/store/decision-store'
+import { patternWithId } from '#policies/store/decisions'
 import { deniesByDefault } from '#policies/store/lines/namespace-line'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
@@ -88,7 +89,7 @@ export function conflictsOfGuarantees(
     ),
   )
   const isRefuted = ({ guarantee, permit }: LineViolation): boolean => {
-    const stated = decisions.patterns.find(({ id }) => id === permit.facts.id)
+    const stated = patternWithId(decisions, permit.facts.id)
     if (stated === undefined) return true
     const cluster = knownClusterOf(setting, after)
     const isKnown = [stated, guarantee].every(({ pattern }) => cluster.knowsEnds(pattern))

@@ -20,7 +20,7 @@ import { hasOwnDefaultDeny } from '#policies/reconcile/namespace-state'
 import { isPatternStated, knownDecisions } from '#policies/reconcile/settle-lines'
 import type { ReconcileTarget } from '#policies/reconcile/target'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
-import { accessPathOf } from '#policies/store/decisions'
+import { accessPathOf, patternWithId } from '#policies/store/decisions'
 import { printRemoval } from '#policies/store/decisions-text'
 import { patternsOfRow } from '#policies/store/lines/row'
 import { namespaceOfPermit, withFacts, withFurtherPermits } from '#policies/store/permits'
@@ -63,7 +63,7 @@ export function compileSource(given: Workspace, setting: LinesSetting): LinesOut
   for (const one of compared) rejectIsolatingRules(defined, one)
 
   const changed = compared.filter(isChanged)
-  const written = writeLines(defined, changed.map(writeOf), ({ id }) => isPatternStated(defined, id))
+  const written = writeLines(defined, changed.map(writeOf), { isStated: ({ id }) => isPatternStated(defined, id) })
   const names = compared.map(({ line }) => line.name)
   const workspace = withCurrentCopies(withRemovals(written, compared, setting.today), names)
 
@@ -103,7 +103,7 @@ function withPlatformRules(
   )
   const checked = [...groupBy(lacking, ({ facts }) => facts.id)].flatMap(([id, same]) => {
     const [{ facts }] = same
-    const stated = knownDecisions(workspace).patterns.find((one) => one.id === id)
+    const stated = patternWithId(knownDecisions(workspace), id)
     if (stated === undefined) return []
     const namespaces = [...new Set(same.map(({ namespace }) => namespace))]
     const permits = furtherPermitsOf(workspace, { ...stated, places: [facts.place ?? ''] }, namespaces, setting)

@@ -91,7 +91,7 @@ export function withdrawLines(
   const written = writeLines(
     narrowed,
     changes.map(({ write }) => write),
-    ({ id }) => !inside.some((stated) => stated.id === id),
+    { isStated: ({ id }) => !inside.some((stated) => stated.id === id) },
   )
   const removals = changes.flatMap(({ removed, write: { namespace } }) =>
     (verb === 'none' ? removed : []).flatMap(({ id, title = '' }) =>

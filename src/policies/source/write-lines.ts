@@ -1,4 +1,4 @@
-/** The last stages of a command that has only the files: it edits the rules, passes the gate, and stores the lines and their copies. */
+/** The last stages of every write: it edits the rules, passes the gate, and stores the lines and their copies. */
 
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
@@ -21,6 +21,7 @@ import { storeLines } from '#policies/reconcile/store-lines'
 import type { ReconcileTarget } from '#policies/reconcile/target'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
+import type { NamespaceLine } from '#policies/store/lines/namespace-line'
 import type { NamespaceLines } from '#policies/store/permits'
 import { joinLines, linesOfPermits } from '#policies/store/permits'
 import { workloadsOfStore } from '#policies/store/relate-ends'
@@ -31,6 +32,8 @@ import { keepingDecisions } from './define-words'
 export type NamespaceWrite = {
   readonly namespace: string
   readonly lines: NamespaceLines
+  /** Replaces its `namespace` line. */
+  readonly line?: NamespaceLine
   /** Edits the policies. */
   readonly edit: (target: ReconcileTarget, edits: Edits) => void
   /** The access that the policies may lose. */
@@ -41,7 +44,7 @@ export type NamespaceWrite = {
 export function writeLines(
   workspace: Workspace,
   writes: readonly NamespaceWrite[],
-  isStated?: StoreSetting['isStated'],
+  { isStated, findWorkloads }: Partial<Pick<StoreSetting, 'isStated' | 'findWorkloads'>> = {},
 ): Workspace {
   const byNamespace = new Map(writes.map((write) => [write.namespace, write]))
   const edited = editPolicies(workspace, byNamespace.keys(), (folder, edits) => {
@@ -55,9 +58,12 @@ export function writeLines(
     ...keepingDecisions(workspace),
     platform: undefined,
     isStated,
-    findWorkloads: (namespace: string, name: string) => table.get(`${namespace}/${name}`) ?? [],
+    findWorkloads: findWorkloads ?? ((namespace: string, name: string) => table.get(`${namespace}/${name}`) ?? []),
   }
-  const stored = writes.map(({ namespace, lines }) => ({ ...convertedNamespaceOf(edited, namespace), lines }))
+  const stored = writes.map(({ namespace, lines, line }) => {
+    const { target, file, line: old } = convertedNamespaceOf(edited, namespace)
+    return { target, file, lines, line: line ?? old }
+  })
   const files = [...groupBy(stored, ({ file }) => file.path).values()].map((sharing) =>
     storeLines(sharing[0].file, sharing, setting),
   )

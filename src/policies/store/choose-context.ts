@@ -7,7 +7,6 @@ import { distinctEnds } from '#policies/access/access-text'
 import type { PatternEnd } from '#policies/patterns/pattern'
 import type { AccessContent } from './access-content'
 import type { AccessFile } from './access-file'
-import { atomsOf } from './lines/atoms'
 import { chooseWorkloads } from './lines/choose-workloads'
 import type { NamespaceLine } from './lines/namespace-line'
 import { dnsLinesOf } from './lines/namespace-line'
@@ -17,6 +16,7 @@ import type { LineContext } from './lines/resolve-word'
 import { rowOfPattern, workloadEndsOf } from './lines/row'
 import type { WorkloadLine, WorkloadTable } from './lines/workload-line'
 import type { StatedPattern } from './pattern-decisions'
+import { keyOfPermit, permitsOfLine } from './permits'
 
 export function chooseContext(old: AccessFile, content: AccessContent, lines: readonly AccessLine[]): LineContext {
   const rows = [
@@ -26,10 +26,10 @@ export function chooseContext(old: AccessFile, content: AccessContent, lines: re
   const given = content.platform ?? unknownPlatform
   const namespaces = new Map(content.namespaces.map((line) => [line.name, { ...line, lacksDns: false }]))
   const queries = lines.filter(({ by }) => by === 'platform')
-  const stored = new Set(atomsOf(queries, { namespaces }))
+  const stored = new Set(queries.flatMap(permitsOfLine).map((permit) => keyOfPermit(permit)))
   const hasDns = (line: NamespaceLine, dns: PlatformLine['dns']): boolean => {
-    const atoms = atomsOf(dnsLinesOf(line, { ...given, dns }), { namespaces })
-    return atoms.length > 0 && atoms.every((atom) => stored.has(atom))
+    const permits = dnsLinesOf(line, { ...given, dns }).flatMap(permitsOfLine)
+    return permits.length > 0 && permits.every((permit) => stored.has(keyOfPermit(permit)))
   }
   const ofRules = [...groupBy(queries, ({ id }) => id).values()].map((same) => ({
     servers: distinctEnds(same.flatMap(({ servers }) => servers)),

@@ -3,17 +3,19 @@
 import { groupBy } from '#base/group-by'
 import { escapeControlCharacters } from '#base/text'
 import type { AccessLine } from '#policies/access/access-line'
+import { isNote, keyOfFacts } from '#policies/access/access-line'
+import { printAccessSet } from '#policies/access/access-text'
 import type { AccessContent } from './access-content'
 import type { AccessFile, Annotated, StoredRow } from './access-file'
 import { accessFormat, expandRow } from './access-file'
-import { atomsOf } from './lines/atoms'
 import { unresolvedWordsOf } from './lines/expand-row'
+import { rowsOfDecision } from './lines/print-rows'
 import type { LineContext } from './lines/resolve-word'
 import type { Row } from './lines/row'
 import { printRow, printRowSet } from './lines/row'
-import { rowsOfDecision } from './lines/shorten-lines'
 import type { StatedPattern } from './pattern-decisions'
 import { joinPatterns } from './pattern-decisions'
+import { keyOfPermitAndFacts, permitsInFile } from './permits'
 
 export type PrintedRow = Annotated & { readonly row: Row }
 
@@ -100,13 +102,18 @@ function keptRowsOf(
     )
     const statedIds = new Set(kept.flatMap(({ stored }) => stored.patterns.map(({ id }) => id)))
     const isUnchanged = (id: string): boolean => {
-      const [before, after] = [storedById, linesById].map((byId) =>
-        [...new Set(atomsOf(byId.get(id) ?? [], context))].sort().join('\n'),
-      )
+      const [before, after] = [storedById, linesById].map((byId) => printDecided(context, byId.get(id) ?? []))
       return before === after && patterns.has(id) === statedIds.has(id)
     }
     const unchanged = kept.filter(({ ids }) => ids.every(isUnchanged))
     if (unchanged.length === kept.length) return [...kept, ...all.filter(({ isPending }) => isPending)]
     kept = unchanged
   }
+}
+
+/** Returns a text that is equal for lines with the same facts and the same rules. */
+function printDecided(context: LineContext, lines: readonly AccessLine[]): string {
+  const ofRules = permitsInFile(lines, context).map((permit) => keyOfPermitAndFacts(permit))
+  const ofNotes = lines.filter(isNote).map((note) => `${keyOfFacts(note)} ${note.direction} ${printAccessSet(note)}`)
+  return [...new Set([...ofRules, ...ofNotes])].sort().join('\n')
 }

@@ -1,7 +1,5 @@
 /** Joins what all files of a workspace decide. */
 
-import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
 import { linesOfOlderWaits } from '#policies/store/upgrade/lines-of-comments'
 import { rejectLostDecisions } from '#policies/store/upgrade/second-copies'
 import { answering, orphanedWaits, unansweredWaits } from './answers'
@@ -12,19 +10,12 @@ import type { Decisions } from './decisions'
 import { indexDecisions } from './decisions'
 import type { DecisionsFile } from './decisions-text'
 import { decisionsOfLines, joinDecisionsFiles, statementsOf } from './line-decisions'
-import { joinLines, linesOutside } from './permits'
-import type { StagedLines, Workspace } from './workspace'
-import { accessFileOf, storeOf } from './workspace'
+import type { Workspace } from './workspace'
+import { storeOf } from './workspace'
 
 export function decisionsOfWorkspace(workspace: Workspace): Decisions {
-  const inputs = [...workspace.values()]
   const [own, inherited] = [ownFilesOf(storeOf(workspace)), inheritedFilesOf(storeOf(workspace))]
-  const staged = [...workspace.keys()].filter((namespace) => workspace.get(namespace)?.staged !== undefined)
-  const stagedIn = groupBy(staged, (namespace) => accessFileOf(workspace, namespace)?.path)
-  const ownLines = [
-    ...own.flatMap((file) => linesOutside(parseAccessOf(file), new Set(stagedIn.get(file.path)))),
-    ...inputs.flatMap((input) => (input.staged === undefined ? [] : linesOfStaged(input.staged))),
-  ]
+  const ownLines = own.flatMap((file) => parseAccessOf(file).lines)
   const decisions = joinDecisions([
     ...inherited.map((file) => forEveryCluster(parseDecisionsOf(file))),
     ...own.flatMap((file) => [parseTextOf(file), statementsOf(parseAccessOf(file))]),
@@ -34,8 +25,8 @@ export function decisionsOfWorkspace(workspace: Workspace): Decisions {
   const lines = [...inherited.flatMap((file) => parseAccessOf(file).lines), ...ownLines].filter(
     ({ lookups }) => lookups === undefined,
   )
-  for (const file of own) rejectLostDecisions(file, decisions, staged)
-  const namespaces = [...new Set([...own.flatMap((file) => parseAccessOf(file).namespaces), ...staged])]
+  for (const file of own) rejectLostDecisions(file, decisions)
+  const namespaces = [...new Set(own.flatMap((file) => parseAccessOf(file).namespaces))]
   const converted = new Set(own.flatMap((file) => [...parseAccessOf(file).context.namespaces.keys()]))
   const waits = unansweredWaits([...decisions.waits, ...orphanedWaits(decisions, lines, converted)], lines)
   return {
@@ -48,8 +39,6 @@ export function decisionsOfWorkspace(workspace: Workspace): Decisions {
     },
   }
 }
-
-const linesOfStaged = memoize((staged: StagedLines) => joinLines([staged]))
 
 /**
  * Returns the decisions of a shared file that hold in every cluster.

@@ -4,7 +4,7 @@ import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Access, AccessPort } from '#policies/access/access'
-import { accessIn, directions, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
+import { accessIn, directions, isBetweenPods, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
 import type { AccessLine, LineFacts, StoredAccess } from '#policies/access/access-line'
 import { isNote, keyOfFacts, namespacesOfLine } from '#policies/access/access-line'
 import { printAccess } from '#policies/access/access-text'
@@ -60,11 +60,11 @@ export function namespaceOfPermit(permit: Pick<Permit, 'client' | 'server' | 'di
 /** Returns few lines that have exactly these permits. */
 export function linesOfPermits(permits: readonly Permit[]): readonly AccessLine[] {
   return [...groupBy(permits, ({ facts }) => `${keyOfFacts(facts)} ${facts.seen}`).values()].flatMap((same) =>
-    joinAccess(same).map((set) => {
-      // An end outside the cluster has no policies.
-      const isBetweenPods = [set.clients, set.servers].every((ends) => ends.some(({ kind }) => kind === 'pods'))
-      return { ...same[0].facts, ...set, direction: isBetweenPods ? set.direction : undefined }
-    }),
+    joinAccess(same).map((set) => ({
+      ...same[0].facts,
+      ...set,
+      direction: isBetweenPods(set) ? set.direction : undefined,
+    })),
   )
 }
 
@@ -78,6 +78,19 @@ export const keyOfPermit = memoize((permit: Permit): string => {
   const { id, lookups = [], host = '', scope } = permit.facts
   return `${id} ${permit.direction} ${printAccess(permit)} ${lookups} ${host} ${scope === 'group'}`
 })
+
+/** Equal for the permits that one row can store. */
+export function keyOfPermitAndFacts(permit: Permit): string {
+  return `${keyOfFacts(permit.facts)} ${permit.direction} ${printAccess(permit)}`
+}
+
+/** Returns the permits that lines have in the namespaces of one access file. */
+export function permitsInFile(
+  lines: readonly AccessLine[],
+  { namespaces }: { readonly namespaces: ReadonlyMap<string, unknown> },
+): readonly Permit[] {
+  return lines.flatMap(permitsOfLine).filter((permit) => namespaces.has(namespaceOfPermit(permit) ?? ''))
+}
 
 /** Returns the permits with other facts. Those that `change` leaves as they are stay the same objects. */
 export function withFacts(permits: readonly Permit[], change: (facts: LineFacts) => LineFacts): readonly Permit[] {

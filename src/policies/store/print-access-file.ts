@@ -12,18 +12,17 @@ import type { PrintedRow } from './choose-rows'
 import { chooseRows } from './choose-rows'
 import { printGroupLine } from './decisions-text'
 import { undefinedDenialsOf } from './line-decisions'
-import { atomsOf, printableLineOf } from './lines/atoms'
 import { isPodsWord } from './lines/end-word'
 import { dnsLinesOf, printNamespaceLine } from './lines/namespace-line'
 import { printPlatformLine } from './lines/platform-line'
+import { rowsOfDecision } from './lines/print-rows'
+import { printableLineOf } from './lines/printable-line'
 import type { LineContext } from './lines/resolve-word'
 import type { Row } from './lines/row'
 import { printRow, workloadEndsOf } from './lines/row'
-import { rowsOfDecision } from './lines/shorten-lines'
 import type { WorkloadLine } from './lines/workload-line'
 import { printWorkloadLines } from './lines/workload-line'
-import type { Permit } from './permits'
-import { linesOfPermits, permitsOfLine } from './permits'
+import { keyOfPermit, linesOfPermits, permitsOfLine } from './permits'
 
 export function printAccessFile(old: AccessFile, content: AccessContent, newline = '\n'): string {
   const typed = new Set(old.rows.flatMap(undefinedDenialsOf).map(({ id }) => id))
@@ -31,17 +30,11 @@ export function printAccessFile(old: AccessFile, content: AccessContent, newline
     .flatMap((line) => (typed.has(line.id) ? [] : (printableLineOf(line) ?? [])))
     .map(withOneDate(content.lines))
   const context = chooseContext(old, content, lines)
-  const implied = new Set(
-    atomsOf(
-      [...context.namespaces.values()].flatMap((line) => dnsLinesOf(line, context.platform)),
-      context,
-    ),
-  )
-  const isImplied = (permit: Permit): boolean =>
-    atomsOf(linesOfPermits([permit]), context).every((atom) => implied.has(atom))
+  const queries = [...context.namespaces.values()].flatMap((line) => dnsLinesOf(line, context.platform))
+  const implied = new Set(queries.flatMap(permitsOfLine).map((permit) => keyOfPermit(permit)))
   const stored = lines.flatMap((line) =>
     line.by === 'platform' && !isNote(line)
-      ? linesOfPermits(permitsOfLine(line).filter((one) => !isImplied(one)))
+      ? linesOfPermits(permitsOfLine(line).filter((one) => !implied.has(keyOfPermit(one))))
       : line,
   )
   const rows = chooseRows(old, content, context, stored)

@@ -4,7 +4,6 @@ import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
-import type { Access } from '#policies/access/access'
 import { type EditablePolicy, editablePoliciesIn } from '#policies/access/access-of'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
@@ -42,19 +41,10 @@ export type NamespaceInput = StoredInput & {
   readonly isOutside?: boolean
   /** Set if there are no files, and the applied policies take their place. */
   readonly isApplied?: boolean
-  /** Its lines as the running command has left them. An attempt that is discarded loses them together with its edits. */
-  readonly staged?: StagedLines | undefined
 }
 
 /** `disabled` are the permits of an earlier format whose rules a person has deleted. */
 export type AdoptedLines = NamespaceLines & { readonly disabled?: readonly Permit[] | undefined }
-
-export type StagedLines = AdoptedLines & {
-  /** The access of the rules without a line that the command has been told to remove. */
-  readonly withdrawn: readonly Access[]
-  /** Set if a hand edit stops every write. The default deny is then only assumed, and the other policies are untouched. */
-  readonly refusal?: Error | undefined
-}
 
 export type Workspace = ReadonlyMap<string, NamespaceInput>
 

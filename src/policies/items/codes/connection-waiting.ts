@@ -2,9 +2,11 @@
 
 import { groupBy } from '#base/group-by'
 import { printPortRange } from '#base/port-range'
+import { printPrefix } from '#base/prefix'
 import { printDay } from '#flows/instant'
 import type { AccessLine } from '#policies/access/access-line'
 import { deniesSet, hasSingleConnection } from '#policies/access/access-line'
+import { isOneAddress } from '#policies/access/index-access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
@@ -24,7 +26,7 @@ import {
 import { callsOfTwins, partsOfTeam, partsToBlock, storedPartsToBlock } from '#policies/items/waiting-parts'
 import { theInternet } from '#policies/needs/address-ranges'
 import { isGone } from '#policies/needs/lifetime'
-import { isRecorded, type Need, needTitle, ownersOf, type Widening } from '#policies/needs/need'
+import { isGuessed, isRecorded, type Need, needTitle, outerSideOf, ownersOf, type Widening } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
 import type { Decisions, Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
@@ -35,7 +37,6 @@ import type { Item, ListedItem } from '../item'
 import { risksOfDenial } from '../neighbor-servers'
 import { willOutgrowRule } from '../outgrown-rules'
 import { allowingRules } from '../rule-parts'
-import { storedWideningOf } from '../stored-widening'
 import { teamsOf } from '../teams'
 import { type WideRule, wideRulesOf } from '../wide-rules'
 import { needsOfDenial } from './connection-admitted'
@@ -208,10 +209,23 @@ function wideningOfWait(need: Need | undefined, stored: readonly AccessLine[]): 
   if (isExact(stored)) return undefined
   const ports = portRangeOf(stored)
   const ofPorts = ports && { text: `the ports ${printPortRange(ports, '-')}`, ports }
-  const ofAddresses = need && storedWideningOf(need, stored)
+  const ofAddresses = need && wideningOfPeers(need, stored)
   // The user can have chosen the internet in place of the range that the record suggests.
   if (ofAddresses === theInternet && ofPorts === undefined) return ofAddresses
   return need?.bundle?.widening ?? ofPorts ?? ofAddresses
+}
+
+/** A wait for a name or for the API server can have the internet or a network as its peer. */
+function wideningOfPeers(need: Need, stored: readonly AccessLine[]): Widening | undefined {
+  const { kind, role } = need[outerSideOf(need)]
+  if ((kind !== 'name' && role !== 'api-server') || isGuessed(need)) return undefined
+  const ends = stored.flatMap(({ clients, servers }) => [...clients, ...servers])
+  if (ends.some((end) => end.kind === 'internet')) return theInternet
+  const blocks = ends.flatMap((end) =>
+    end.kind === 'range' && !isOneAddress(end) ? { ...end, kind: 'ipBlock' as const, path: '' } : [],
+  )
+  const text = [...new Set(blocks.map(({ cidr }) => printPrefix(cidr)))].join(' and ')
+  return blocks.length === 0 ? undefined : { text, peer: { kind: 'ranges', blocks } }
 }
 
 function risksOfAddresses(view: Assessed, connections: readonly Need[], isPinned: boolean): readonly Risk[] {

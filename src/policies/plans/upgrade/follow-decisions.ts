@@ -40,8 +40,7 @@ export function followDecisionsFile(
 
 /** Whoever deletes a denial gets its question again. A range leaves the connection out until that is answered. */
 function isEndedDenial(view: Assessed, stored: NamespaceLines, note: AccessLine): boolean {
-  // The running command stores a denial after its line.
-  if (view.input.staged !== undefined || !isUndoneDenial(view.decisions, note)) return false
+  if (!isUndoneDenial(view.decisions, note)) return false
   return !compile(stored, targetOfView(view).platform).effective.has(note)
 }
 

@@ -9,6 +9,7 @@ import {
   allPorts,
   directions,
   everyone,
+  isBetweenPods,
   isWholeNamespace,
   namespaceOfEnd,
   peerSideOf,
@@ -106,9 +107,9 @@ function linesOfConnection(context: LineContext, row: Row, connection: RowConnec
     const servers = via === undefined ? set.servers : [parsePodsWord(`${server.workload?.namespace}/${via}`, place)]
     return { ...line, servers, memberOf: groupsOfRow(row, connection, facts) }
   }
-  const isBetweenPods = [client, server].every(({ ends }) => ends.some(({ kind }) => kind === 'pods'))
+
   const differsByEnd = row.fields.has('via') || namesOnlySubject(facts)
-  const lines = !differsByEnd && (ruled.length === 2 || !isBetweenPods) ? [lineAt(undefined)] : ruled.map(lineAt)
+  const lines = !differsByEnd && (ruled.length === 2 || !isBetweenPods(set)) ? [lineAt(undefined)] : ruled.map(lineAt)
   return lines.flatMap((line) => [line, ...lookupLinesOf(context, line, row.fields.get('lookups'))])
 }
 
@@ -214,7 +215,7 @@ function subjectsOfRow(
 }
 
 /** The lines of a pattern or a baseline name a workload only to name its policy. */
-function namesOnlySubject({ by }: LineFacts): boolean {
+export function namesOnlySubject({ by }: LineFacts): boolean {
   return by === 'pattern' || by === 'baseline'
 }
 

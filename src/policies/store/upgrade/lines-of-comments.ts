@@ -7,6 +7,7 @@ import { findMarkedAccess, linesOfMarks } from '#policies/files/older-rules'
 import type { Wait } from '#policies/store/decisions'
 import type { Workspace } from '#policies/store/workspace'
 import { parseInput, policiesInFiles } from '#policies/store/workspace'
+import { isConverted } from '../workspace'
 
 /** Returns the access that the comments in a namespace's files mark. With `ids`, it reads only the files that have one of them. */
 export function markedAccessIn(
@@ -56,8 +57,8 @@ export function linesOfOlderWaits(
   const known = new Set(stored.flatMap(({ verb, id, waitId = id }) => (verb === 'wait' ? waitId : [])))
   const ids = waits.map(({ id }) => id).filter((id) => !known.has(id))
   if (ids.length === 0) return []
-  // The running command has adopted the comments of a namespace whose lines it has changed.
-  const unchanged = [...workspace].flatMap(([namespace, { staged }]) => (staged === undefined ? namespace : []))
+  // A conversion has given the marked rules of its namespace their lines.
+  const unchanged = [...workspace.keys()].filter((namespace) => !isConverted(workspace, namespace))
   const marked = unchanged.flatMap((namespace) => markedAccessIn(workspace, namespace, ids))
   const marksByAccess = groupBy(marked, ({ access }) => access)
   const shared = new Set(

@@ -11,14 +11,11 @@ import { linesWithEndIn } from '#policies/store/permits'
 import type { Workspace } from '#policies/store/workspace'
 import { isConverted } from '#policies/store/workspace'
 
-/**
- * Throws if the stored access has a wait or a denial whose decisions file is missing, as when a commit has left that out.
- * The running command has replaced the lines of the `staged` namespaces.
- */
-export function rejectLostDecisions(file: StoredFile, { waits, byId }: Decisions, staged: readonly string[]): void {
+/** Throws if the stored access has a wait or a denial whose decisions file is missing, as when a commit has left that out. */
+export function rejectLostDecisions(file: StoredFile, { waits, byId }: Decisions): void {
   if (file.text !== undefined) return
   const { namespaces: stored, lines, context } = parseAccessOf(file)
-  const namespaces = stored.filter((namespace) => !staged.includes(namespace) && !context.namespaces.has(namespace))
+  const namespaces = stored.filter((namespace) => !context.namespaces.has(namespace))
   // The decisions of the client's namespace have the line.
   const isLost = (line: AccessLine): boolean =>
     line.verb !== 'allow' &&

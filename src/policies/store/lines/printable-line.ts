@@ -1,37 +1,12 @@
-/** Compares lines by their smallest parts, whichever way those are joined. */
+/** Limits a decision to what a line can say. A flow can have any string as a name or a protocol. */
 
 import { memoize } from '#base/memoize'
 import { escapeControlCharacters } from '#base/text'
 import type { AccessEnd } from '#policies/access/access'
-import { accessIn, directions } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
-import { accessSides, isNote, keyOfFacts } from '#policies/access/access-line'
-import { printAccess } from '#policies/access/access-text'
-import { namespaceOfPermit } from '#policies/store/permits'
+import { accessSides, isNote } from '#policies/access/access-line'
 import { wordOfEnd } from './end-word'
-import type { LineContext } from './resolve-word'
 import { isPrintablePort, isWorkloadField } from './row'
-
-/** Returns a key for each rule of the lines, and for each connection of those without rules. */
-export function atomsOf(
-  lines: readonly AccessLine[],
-  { namespaces }: Pick<LineContext, 'namespaces'>,
-): readonly string[] {
-  return lines.flatMap((line) => {
-    const facts = keyOfFacts(line)
-    const parts = accessIn(line).flatMap((access) => access.ports.map((port) => ({ ...access, ports: [port] })))
-    if (isNote(line)) return parts.map((part) => `${facts} ${line.direction} ${printAccess(part)}`)
-    return directions
-      .filter((direction) => (line.direction ?? direction) === direction)
-      .flatMap((direction) =>
-        parts.flatMap((part) =>
-          namespaces.has(namespaceOfPermit({ ...part, direction }) ?? '')
-            ? `${facts} ${direction} ${printAccess(part)}`
-            : [],
-        ),
-      )
-  })
-}
 
 /** Returns the line as it would be read again, or undefined if no line can have its access. */
 export function printableLineOf(line: AccessLine): AccessLine | undefined {
