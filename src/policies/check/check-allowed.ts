@@ -1,15 +1,18 @@
 /** Tests that a stated connection works at both ends. */
 
 import { isGlob, matchesGlob } from '#base/glob'
+import { groupBy } from '#base/group-by'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { directions, podsIn, subjectSideOf } from '#policies/access/access'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { subjectOfPolicy } from '#policies/access/access-of'
 import { containsPorts } from '#policies/access/beyond'
+import { linesWithId } from '#policies/decisions/stored-ends'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, podEndsOf, printPattern } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf, isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
+import { patternWithId } from '#policies/store/decisions'
 import { deniesByDefault } from '#policies/store/lines/namespace-line'
 import { rowPortsOfPattern } from '#policies/store/lines/row'
 import { statePattern } from '#policies/store/pattern-decisions'
@@ -17,12 +20,15 @@ import { contextOfStore, relateToPattern } from '#policies/store/relate-ends'
 import { connectionsOfTitle } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
-import { findWrongEnd, mayBeOfCluster, reviewedLinesTo, showsPorts, undeclaredPortsOf } from './check-ends'
+import { findWrongEnd, mayBeOfCluster, showsPorts, undeclaredPortsOf } from './check-ends'
 import type { CheckedFiles } from './known-ends'
+import { hasReviewedLine, reviewedLinesTo } from './reviewed-lines'
 import type { CheckResults, ConnectionConflict, LineDoubt, LineNote } from './verdict'
 import { typedConnectionOf } from './verdict'
 
-type Unchecked = Extract<LineDoubt, { readonly kind: 'unchecked' }>['subject']
+type UncheckedDoubt = Extract<LineDoubt, { readonly kind: 'unchecked' }>
+
+type Unchecked = UncheckedDoubt['subject']
 
 export function checkAllowed(files: CheckedFiles, pattern: Pattern): CheckResults {
   const wrong = findWrongEnd(files, 'allow', pattern)
@@ -75,7 +81,20 @@ function unreadEndsOf(workspace: Workspace, pattern: Pattern): readonly LineNote
   })
 }
 
-export function doubtsOfAllowed(files: CheckedFiles, pattern: Pattern): readonly LineDoubt[] {
+/** A line with several clients or servers gets one doubt of each kind, which counts its further connections. */
+export function doubtsOfLines(files: CheckedFiles, patterns: readonly Pattern[]): readonly LineDoubt[] {
+  const decisions = knownDecisions(files.workspace)
+  const found = patterns.flatMap((pattern) => {
+    const { id } = statePattern({ verb: 'allow', pattern })
+    const [place = id] = patternWithId(decisions, id)?.places ?? []
+    return doubtsOfAllowed(files, pattern).map((doubt) => ({ doubt, key: `${place} ${doubt.subject}` }))
+  })
+  return [...groupBy(found, ({ key }) => key).values()].map(([{ doubt }, ...others]) =>
+    others.length === 0 ? doubt : { ...doubt, further: others.length },
+  )
+}
+
+function doubtsOfAllowed(files: CheckedFiles, pattern: Pattern): readonly UncheckedDoubt[] {
   const { workspace, objects } = files
   const isChecked = (subject: Unchecked): boolean => {
     if (objects === undefined) return false
@@ -98,13 +117,13 @@ export function uncheckedOf(workspace: Workspace, pattern: Pattern): readonly Un
     .filter((name) => podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, name)))
     .flatMap((name) => compiledNamespaceOf(workspace, name)?.target.platform ?? [])
   const ports = pattern.ports === undefined ? [] : rowPortsOfPattern(pattern.ports).list
-  const { lines } = knownDecisions(workspace).access
+
   // Only objects give a stated line a rule for another port, such as that of a tunnel.
   const { id } = statePattern({ verb: 'allow', pattern })
-  if (lines.some((line) => line.id === id && !containsPorts(ports, line.ports))) return []
-  const reviewed = lines.filter(({ by }) => by !== 'pattern')
+  if (linesWithId(knownDecisions(workspace), id).some((line) => !containsPorts(ports, line.ports))) return []
+
   // A review has written the rules of this very connection.
-  if (connectionsOfTitle(printPattern(pattern)).every((own) => reviewed.some(({ title }) => title === own))) return []
+  if (connectionsOfTitle(printPattern(pattern)).every((own) => hasReviewedLine(workspace, own))) return []
   const atClient = reviewedLinesTo(workspace, server).filter(
     ({ direction, hasNoRule }) => direction !== 'ingress' && !hasNoRule,
   )

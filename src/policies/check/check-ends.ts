@@ -6,7 +6,7 @@ import { classifyAddress } from '#flows/address'
 import type { AccessPort } from '#policies/access/access'
 import { accessPort, rangeEnds } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
-import { containsEnd, containsPorts, isSameEnd } from '#policies/access/beyond'
+import { containsEnd, containsPorts } from '#policies/access/beyond'
 import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
 import { podEndsOf, printEnd, printPattern } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
@@ -14,13 +14,13 @@ import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { parseAccessOf } from '#policies/store/decision-store'
 import { isStatedRow, patternsOfRow } from '#policies/store/lines/row'
 import { printServedPort } from '#policies/store/lines/served-ports'
-import { workloadsAt } from '#policies/store/lines/workload-line'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
 import { leaksOfPattern } from './check-denials'
 import type { CheckedFiles } from './known-ends'
 import { addressOf, isServiceWord, resolveServer, servedPortsAt, serviceOfName, singlePortsOf } from './resolve-ends'
+import { reviewedLinesTo } from './reviewed-lines'
 import type { CheckResults, LineDoubt, LineNote, WrongEnd } from './verdict'
 import { typedConnectionOf } from './verdict'
 
@@ -79,16 +79,6 @@ export function showsPorts(workspace: Workspace, { server, ports }: Pattern): bo
   return containsPorts(
     known,
     singlePortsOf(ports).map((port) => accessPort(ports?.protocol ?? 'TCP', port)),
-  )
-}
-
-/** Returns the lines that a review has allowed to a workload. Their ports are those of recorded traffic. */
-export function reviewedLinesTo(workspace: Workspace, server: PatternEnd): readonly AccessLine[] {
-  const workloads = server.kind === 'workload' ? workloadsAt(workloadsOfStore(storeOf(workspace)), server) : []
-  const selectors = workloads.flatMap((one) => one.selectors)
-  return knownDecisions(workspace).access.lines.filter(
-    ({ verb, by, servers }) =>
-      verb !== 'deny' && by !== 'pattern' && servers.some((end) => selectors.some((own) => isSameEnd(own, end))),
   )
 }
 

@@ -6,7 +6,7 @@ import { isPods, podEndsOf } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import type { Workspace } from '#policies/store/workspace'
 import { conflictsOfAcceptances } from './check-acceptances'
-import { checkAllowed, doubtsOfAllowed } from './check-allowed'
+import { checkAllowed, doubtsOfLines } from './check-allowed'
 import { checkBlocked, checkDenials } from './check-denials'
 import { absentEndsOf, checkEndsOfLines, doubtsOfDenied, findWrongEnd } from './check-ends'
 import { checkGuarantees } from './check-guarantees'
@@ -66,7 +66,7 @@ function checkDirectory(
     ...ofOutsideClients.map((pattern) => ({ conflicts: checkWaysOfAllowed(files, pattern).conflicts ?? [] })),
     checkDenials(files, namespaces),
     { conflicts: conflictsOfAcceptances(workspace, namespaces) },
-    { doubts: added.flatMap((pattern) => doubtsOfAllowed(files, pattern)) },
+    { doubts: doubtsOfLines(files, added) },
     { doubts: denied.flatMap((pattern) => doubtsOfDenied(files, workspace, pattern)) },
     { notes: added.flatMap((pattern) => absentEndsOf(files, 'allow', pattern)) },
     { notes: denied.flatMap((pattern) => absentEndsOf(files, 'block', pattern)) },

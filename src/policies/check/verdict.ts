@@ -149,6 +149,8 @@ export type LineDoubt =
       readonly kind: 'unchecked'
       readonly subject: 'port' | 'address' | 'mesh' | 'service'
       readonly connection: TypedConnection
+      /** The number of other connections of the same line that have this doubt. */
+      readonly further?: number
     }
   /** It is a conflict if the pods have labels that no file shows. */
   | { readonly kind: 'possible'; readonly conflict: ConnectionConflict }

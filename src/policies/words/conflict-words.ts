@@ -1,6 +1,6 @@
 /** The sentences for the conflicts and the doubts of the check. Every command uses the same ones. */
 
-import { joinWithLimit } from '#base/text'
+import { joinWithLimit, pluralize } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
 import type {
   ConnectionConflict,
@@ -98,7 +98,11 @@ export function wordFailingWay({ connection, way, direction, isOutside, keepsSou
 
 export function wordDoubt(doubt: LineDoubt): readonly string[] {
   const settling = "To check that, add the cluster's objects with --from or --context."
-  if (doubt.kind === 'unchecked') return [wordUnchecked(doubt), settling]
+  if (doubt.kind === 'unchecked') {
+    const { further = 0 } = doubt
+    const others = further === 0 ? [] : [`The same holds for ${pluralize(further, 'other connection')} of that line.`]
+    return [wordUnchecked(doubt), ...others, settling]
+  }
   const { conflict } = doubt
   if (conflict.kind === 'still-works')
     return [
