@@ -79,6 +79,14 @@ function activeOf({ dependencies: all, paused }: History): readonly Dependency[]
   return all.filter((one) => one[0] !== 'shop/monthly' && !paused.has(one.join(' ')))
 }
 
+/** Returns a regular expression for the name that the output has for an end. Runs and previews have a suffix. */
+function titleOf(history: History, name: string): string {
+  const end = history.memberOf(name)
+  if (typeof end === 'string') return name
+  if (name === 'preview/app') return String.raw`pr-\S+/app`
+  return /^(?:ci|data\/migrate)/.test(name) ? String.raw`${name}\S*` : `${end.namespace}/${end.name}`
+}
+
 function isAllowed(history: History, policies: unknown, [client, target]: Dependency, day = history.day): boolean {
   return allows(policies, history.memberOf(client, day), history.memberOf(target), portOf(target))
 }
@@ -122,7 +130,8 @@ test(`the drafts of generate allow each recorded connection, or say that it is u
     for (const active of activeOf(history)) {
       // The next node and the next namespace need a wider rule. The next run of a job does not.
       const day = /^ci|^data\/migrate/.test(active[0]) ? history.day + 1 : history.day
-      const isListed = code === 1 && new RegExp(`:${portOf(active[1])} .*\\[generate.unexplained]`).test(err)
+      const connection = `${titleOf(history, active[0])} → ${titleOf(history, active[1])}:${portOf(active[1])}`
+      const isListed = code === 1 && new RegExp(`(?:^|\\s)${connection} .*\\[generate.unexplained]`).test(err)
       expect(isAllowed(history, policies, active, day) || isListed, active.join(' → ')).toBe(true)
     }
     const { cutOff = [] } = (await save(history, drafts)(audit)).json
