@@ -120,7 +120,7 @@ export function uncheckedOf(workspace: Workspace, pattern: Pattern): readonly Un
 
   // Only objects give a stated line a rule for another port, such as that of a tunnel.
   const { id } = statePattern({ verb: 'allow', pattern })
-  if (linesWithId(knownDecisions(workspace), id).some((line) => !containsPorts(ports, line.ports))) return []
+  if (statedLinesOf(workspace, id).some((line) => !containsPorts(ports, line.ports))) return []
 
   // A review has written the rules of this very connection.
   if (connectionsOfTitle(printPattern(pattern)).every((own) => hasReviewedLine(workspace, own))) return []

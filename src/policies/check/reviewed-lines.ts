@@ -1,4 +1,4 @@
-/** Looks up the lines that a review has written. They show what recorded traffic has proved, which a typed line does not. */
+/** Looks up stored lines. Those of a review show what recorded traffic has proved, which a typed line does not. */
 
 import { addToGroup } from '#base/group-by'
 import { memoize } from '#base/memoize'
@@ -23,10 +23,15 @@ export function hasReviewedLine(workspace: Workspace, title: string): boolean {
   return indexLines(knownDecisions(workspace)).titles.has(title)
 }
 
+/** Returns the lines that a stated pattern stands for, with those that the objects have added to it. */
+export function statedLinesOf(workspace: Workspace, id: string): readonly AccessLine[] {
+  return indexLines(knownDecisions(workspace)).byId.get(id) ?? []
+}
+
 const indexLines = memoize(({ access }: Decisions) => {
   const reviewed = access.lines.filter(({ by }) => by !== 'pattern')
   const byServer = new Map<string, AccessLine[]>()
   for (const line of reviewed)
     for (const end of line.verb === 'deny' ? [] : line.servers) addToGroup(byServer, printAccessEnd(end), line)
-  return { byServer, titles: new Set(reviewed.map(({ title }) => title)) }
+  return { byServer, byId: groupBy(access.lines, ({ id }) => id), titles: new Set(reviewed.map(({ title }) => title)) }
 })

@@ -47,25 +47,3 @@ export function notesOfAccepted(
   }))
 }
 
-/** Returns the lines of an item's connections that get no rule, because handwritten policies admit them. */
-export function notesOfUnruled(
-  view: Assessed,
-  { connections, widening, reason, by }: ChosenItem & Pick<LineFacts, 'by'>,
-  ruled: ReadonlySet<Need>,
-): readonly AccessLine[] {
-  const isUnruled = (need: Need): boolean =>
-    !ruled.has(need) &&
-    !isPrediction(need) &&
-    ownersOf(need).length > 0 &&
-    view.verdictOf(need).kind === 'allowed' &&
-    allowedLinesOfNeed(view, need).length === 0
-  // The line of a range has that range, and not the recorded connections in it.
-  const wideningOf = (need: Need): Widening | undefined => (setOfNeed(need, widening) ? widening : undefined)
-  const byLine = groupBy(connections.filter(isUnruled), (need) => idOfAccess(need, wideningOf(need)))
-  return [...byLine.values()].flatMap((same) => {
-    const [need] = same
-    // A group that is stated after its flows have left the record must not widen an unexplained call.
-    const scope = by === 'id' && same.some((one) => isUnexplained(view, one)) ? ('member' as const) : undefined
-    return notesOfNeed(view, need, wideningOf(need)).map((line) => ({ ...line, by, reason, scope }))
-  })
-}

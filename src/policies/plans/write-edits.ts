@@ -59,7 +59,7 @@ function writeNamespaces(assessment: ClusterAssessment, byNamespace: ReadonlyMap
 }
 
 /** `edits` has the rules that the default deny needs. */
-export type ClosedNamespace = {
+export type NewDefaultDeny = {
   readonly namespace: string
   readonly closes: readonly Direction[]
   readonly edits: readonly LineEdit[]
@@ -71,7 +71,7 @@ export type ClosedNamespace = {
  */
 export function writeDefaultDenies(
   assessment: ClusterAssessment,
-  closed: readonly ClosedNamespace[],
+  closed: readonly NewDefaultDeny[],
 ): { readonly workspace: Workspace; readonly refused: ReadonlySet<string> } {
   // The default deny of a template is only assumed, so it gets no line.
   const isTemplate = ({ namespace }: { readonly namespace: string }): boolean =>
@@ -132,7 +132,7 @@ function writeOfEdits(
   const setting = { today: printDay(presentTimeOf(view)), platform: target.platform, decisions }
   const after = withAcceptedRules(target, applyEdits(current, edits, setting), removed)
   const allowed = editsOfKind(edits, 'allow').map(({ permit }) => permit)
-  const withdrawn = [...accessOfPaths(target, parts), ...accessWithdrawnBy(current, edits)]
+  const withdrawn = [...removed, ...accessWithdrawnBy(current, edits)]
   const refusal = refusalIn(view, { before, after, closes, allowed, withdrawn })
   const edit: NamespaceWrite['edit'] = (_, files) => {
     if (refusal === undefined) rewriteNamespace(target, { before, after, closes, parts }, files)
@@ -148,7 +148,7 @@ function writeOfEdits(
     lines: after,
     line,
     edit,
-    withdrawn: [...allowedBy(linesOfPermits(before.permits)), ...withdrawn],
+    withdrawn: [...allowedBy(linesOfPermits(before.permits)), ...accessOfPaths(target, parts), ...withdrawn],
   }
   return { write, refusal }
 }

@@ -275,20 +275,7 @@ function decideListed(listed: Listed, judged: ReadonlySet<string>): Outcome {
   }
 }
 
-/**
- * Returns the patterns that repeat the allowed connections in another cluster.
- * A setting declares its connection in every cluster, so only the others need a pattern there.
- */
-function repeatableOf(review: Listing, { allow = [], ask = [] }: Choices): readonly string[] {
-  const patterns = allow
-    .filter((id) => !ask.includes(id))
-    .flatMap((id) => (id === 'all' || id === 'usual' ? [] : (findOpenItem(review, id) ?? [])))
-    .filter(({ kind, widening }) => kind === 'denied' && widening === undefined)
-    .flatMap(({ connections }) => connections)
-    .filter((need) => ownersOf(need).length === 2 && !isDeclared(need) && !need.bundle?.isStandard)
-    .flatMap((need) => patternOfNeed(review.assessment.inventory, need) ?? [])
-  return [...new Set(patterns)]
-}
+
 
 function isRepair(review: Listing, choices: Choices): boolean {
   const isBroken = (item: ListedItem | undefined): boolean =>
