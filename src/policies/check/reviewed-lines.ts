@@ -1,6 +1,6 @@
 /** Looks up stored lines. Those of a review show what recorded traffic has proved, which a typed line does not. */
 
-import { addToGroup } from '#base/group-by'
+import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { AccessLine } from '#policies/access/access-line'
 import { printAccessEnd } from '#policies/access/access-text'

@@ -16,6 +16,7 @@ import type { Pattern } from '#policies/patterns/pattern'
 import type { Decisions, StoredDecision } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { asTested, callsMetadataServer, testedId } from './allow-tested'
+import type { ChosenItem } from './find-item'
 import { findAllowedItem, findDecidedItem, findDeniedGroup, type Listing, needOfId } from './find-item'
 import type { ChosenLine } from './line-choices'
 import { idsOfLinesIn } from './line-choices'
@@ -53,12 +54,6 @@ export function reasonsOf(choices: Choices): ReadonlyMap<string, string> {
       return reason === undefined ? [] : [[id, reason] as const]
     }),
   )
-}
-
-export type ChosenItem = ListedItem & {
-  readonly reason?: string | undefined
-  /** The word that chose it. An item can have several ids, which mean different rules. */
-  readonly chosenId?: string | undefined
 }
 
 /** `routine` has the items that `all` or `usual` took, and `settled` those of `--allow` that the files allow already. */

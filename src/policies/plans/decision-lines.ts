@@ -20,8 +20,8 @@ import type { DecidedConnection, Decision, Decisions } from '#policies/store/dec
 import { titleOfDecision } from '#policies/store/decisions'
 import { printDecision } from '#policies/store/decisions-text'
 import { namespacesInSubject } from '#policies/store/titled-ends'
-import type { Chosen, ChosenItem } from './choose-items'
-import type { Listing } from './find-item'
+import type { Chosen } from './choose-items'
+import type { ChosenItem, Listing } from './find-item'
 
 /** A decision, and the namespaces in whose files it is stored. The first is that of its item. */
 type PlacedDecision = Decision & { readonly namespaces: readonly string[] }

@@ -40,6 +40,12 @@ export type Listing = {
   readonly shown?: Shown | undefined
 }
 
+export type ChosenItem = ListedItem & {
+  readonly reason?: string | undefined
+  /** The word that chose it. An item can have several ids, which mean different rules. */
+  readonly chosenId?: string | undefined
+}
+
 /** `ids` are those that the user gave. */
 export type Shown = { readonly listing: Listing; readonly ids: ReadonlySet<string> }
 

@@ -18,8 +18,8 @@ import { editedSince } from '#policies/reconcile/edited-since'
 import { isReviewFile } from '#policies/store/decisions'
 import { describeChange, indirectChanges } from './access-difference'
 import { announcedLosses, announcesGain, rulesNear, sharesEntranceWith } from './announced-effects'
-import type { ChosenItem } from './choose-items'
 import type { ChosenRules } from './choose-rules'
+import type { ChosenItem } from './find-item'
 import type { OpeningEdits } from './opening-edits'
 
 /** `effect` completes "the edit would". */

@@ -22,14 +22,16 @@ import { printDecision } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
 import { parseTitledEnd } from '#policies/store/titled-ends'
 import type { LineEdit } from '#policies/write/line-edit'
-import type { Choices } from './choose-items'
 import { deleteEdits } from './closing-edits'
 import { linesOfDeniedSet, lineWithDenial } from './denial-lines'
 import { needOfId } from './find-item'
 
 export type ChosenLine = { readonly id: string; readonly isDenial: boolean; readonly reason: string | undefined }
 
-export function idsOfLinesIn(assessment: ClusterAssessment, { deny = [], remove = [] }: Choices): readonly string[] {
+export function idsOfLinesIn(
+  assessment: ClusterAssessment,
+  { deny = [], remove = [] }: Readonly<Partial<Record<'deny' | 'remove', readonly string[] | undefined>>>,
+): readonly string[] {
   const { decisions, clusterNeeds } = assessment
   const stored = [...deny, ...remove].filter((id) => {
     const lines = linesWithId(decisions, id).filter(({ verb }) => verb !== 'deny')

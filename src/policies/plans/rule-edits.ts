@@ -21,7 +21,7 @@ import type { Permit } from '#policies/store/permits'
 import { keyOfPermit } from '#policies/store/permits'
 import type { LineEdit } from '#policies/write/line-edit'
 import { subtractEdits } from '#policies/write/line-edit'
-import type { ChosenItem } from './choose-items'
+import type { ChosenItem } from './find-item'
 import { currentLinesOf, rulesWithoutLine, storedRulesOf } from './stored-lines'
 
 /** A handwritten part is deleted as text. A rule of Portolan's ends because its lines no longer have it. */

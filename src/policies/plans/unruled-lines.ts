@@ -1,20 +1,14 @@
 /** The lines of allowed access from which no rule is compiled, because other policies admit it. */
 
-import { groupBy } from '#base/group-by'
 import { accessIn } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import { joinAccess } from '#policies/access/join-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { allowedLinesOfNeed, beyondStored } from '#policies/assessment/written-rules'
-import { setOfNeed } from '#policies/decisions/denied-sets'
-import { idOfAccess } from '#policies/decisions/ids'
+import { beyondStored } from '#policies/assessment/written-rules'
 import { accessOfNeed, nameOfLine } from '#policies/items/chosen-access'
-import { isUnexplained } from '#policies/items/irregularity'
 import type { Item } from '#policies/items/item'
 import { accessOfParts } from '#policies/items/part-access'
 import type { Need, Widening } from '#policies/needs/need'
-import { isPrediction, ownersOf } from '#policies/needs/need'
-import type { ChosenItem } from './choose-items'
 
 /** Returns a need under every name that a rule can have for its ends. */
 export function notesOfNeed(view: Assessed, need: Need, widening?: Widening): readonly AccessLine[] {
@@ -46,4 +40,3 @@ export function notesOfAccepted(
     hasNoRule: true,
   }))
 }
-

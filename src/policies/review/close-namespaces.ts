@@ -11,14 +11,13 @@ import { idOfBaseline, takenBaselines } from '#policies/assessment/baselines'
 import type { TeamOptions } from '#policies/assessment/collect-evidence'
 import { statesOfReview } from '#policies/assessment/judge-guarantees'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
-import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { choiceVerbs } from '#policies/items/choices'
 import { withoutDnsDenial } from '#policies/items/codes/connection-denied'
 import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
 import type { ListedItem } from '#policies/items/item'
 import { type ClosedDirections, listItems, type Situation } from '#policies/items/list-items'
 import { patternItems, patternsInScope } from '#policies/items/pattern-items'
-import { isDeclared, type Need, ownersOf, subjectOf } from '#policies/needs/need'
+import { type Need, subjectOf } from '#policies/needs/need'
 import { testedId } from '#policies/plans/allow-tested'
 import { applyDecisions, type Decided } from '#policies/plans/apply-decisions'
 import { checkDenyPolicies } from '#policies/plans/check-deny-policies'
@@ -32,7 +31,7 @@ import {
   writeStoredPatterns,
 } from '#policies/plans/decide-patterns'
 import { expandTested } from '#policies/plans/expand-tested'
-import { findDecidedItem, findOpenItem, type Listing, needOfId, only } from '#policies/plans/find-item'
+import { findDecidedItem, type Listing, needOfId, only } from '#policies/plans/find-item'
 import { finishWrite } from '#policies/plans/finish-write'
 import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
 import { decideReplacement } from '#policies/plans/replace-workload'
@@ -50,6 +49,7 @@ import type { Workspace } from '#policies/store/workspace'
 import { assumeDefaultDeny, type Closing } from './assume-default-deny'
 import { withDatedAcceptances } from './date-acceptances'
 import { refutedItems, rejectNewCounterexamples, withCounterexamples } from './final-items'
+import { repeatableOf } from './repeatable-patterns'
 import { withClusterDns } from './unchecked-dns-note'
 import { updateOpenLines } from './update-open-lines'
 
@@ -274,8 +274,6 @@ function decideListed(listed: Listed, judged: ReadonlySet<string>): Outcome {
     edited: editedSince(given.workspace, workspace),
   }
 }
-
-
 
 function isRepair(review: Listing, choices: Choices): boolean {
   const isBroken = (item: ListedItem | undefined): boolean =>

@@ -1,5 +1,11 @@
 /** The connections of a command that another cluster needs as patterns. */
 
+import { patternOfNeed } from '#policies/decisions/pattern-of-need'
+import { isDeclared, ownersOf } from '#policies/needs/need'
+import type { Choices } from '#policies/plans/choose-items'
+import type { Listing } from '#policies/plans/find-item'
+import { findOpenItem } from '#policies/plans/find-item'
+
 /**
  * Returns the patterns that repeat the allowed connections in another cluster.
  * A setting declares its connection in every cluster, so only the others need a pattern there.

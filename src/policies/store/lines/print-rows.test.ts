@@ -21,7 +21,10 @@ function parse(kind: string, rows: readonly string[]) {
 
 function print({ context, lines, patterns }: ReturnType<typeof parse>): string[] {
   const byId = groupBy(lines, ({ id }) => id)
-return [...new Set([...byId.keys(), ...patterns.map(({ id }) => id)])].flatMap((id) => rowsOfDecision(context, byId.get(id) ?? [],
+  return [...new Set([...byId.keys(), ...patterns.map(({ id }) => id)])].flatMap((id) =>
+    rowsOfDecision(
+      context,
+      byId.get(id) ?? [],
       patterns.find((one) => one.id === id),
     ).map(printRow),
   )
