@@ -299,7 +299,7 @@ test('afterwards, the policies follow the lines, and the pull request changes no
   })
   expect((await mill.run('policy', 'compile', '.', '--check')).code).toBe(0)
   const { code, out } = await mill.run('policy', 'review', '.', '-A', '--base', '../base')
-  expect(out).not.toMatch(/^(?:Opens|Closes)/m)
+  expect(out).not.toMatch(/^(?:Opens|Closes|Fails)/m)
   expect(code).toBe(0)
 })
 

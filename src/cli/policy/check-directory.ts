@@ -50,6 +50,8 @@ function wordRefusal(verdict: FilesVerdict, { refusal, directory }: CheckedDirec
   return [
     `portolan: ${refusal}, because the files contradict each other:`,
     ...verdict.conflicts.flatMap(wordConflict).map((line) => `  ${line}`),
-    ...(needsCompiling(verdict) ? [`First run: ${shellCommand`portolan policy compile ${directory}`}`] : []),
+    ...[
+      ...new Set(verdict.conflicts.flatMap((one) => (one.kind === 'rules-differ' ? (one.base ?? directory) : []))),
+    ].map((place) => `First run: ${shellCommand`portolan policy compile ${place}`}`),
   ]
 }

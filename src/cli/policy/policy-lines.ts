@@ -1,8 +1,10 @@
-/** `portolan policy allow`, `policy block` and `policy compile`: change the lines of `portolan-access.txt`, and their rules. */
+/** `portolan policy allow`, `block`, `remove` and `compile`: change the lines of `portolan-access.txt`, and their rules. */
 
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
+import { badArgument } from '#base/failure'
+import type { LinesAction } from '#policies/words/lay-out-lines'
 import type { CommandContext } from '../command'
-import { addObjectOptions, addRepositoryOptions, asText } from '../options'
+import { addObjectOptions, addRepositoryOptions, asNamespace, asText, repeatableOption } from '../options'
 import { outputOption } from '../output'
 import type { LinesFlags } from './run-lines'
 
@@ -20,8 +22,7 @@ const allowHelp = `
 ${endsHelp}
 
 It also answers a connection that waits, and lifts a denial of that connection.
-To undo it, run policy block. Or delete the line from the access file of each
-end's namespace, and run policy compile.
+To undo it, run policy remove.
 With status 1, the line is stored, but a policy still denies the connection.
 With status 3, only the cluster's objects can show that it works.
 
@@ -33,8 +34,7 @@ const blockHelp = `
 ${endsHelp}
 
 Without a port, it blocks every port. It also answers a connection that waits.
-To undo it, run policy allow with the port. To drop a denial of every port,
-delete its line, and run policy compile.
+To undo it, run policy remove.
 With status 1, the denial is stored, but the connection still works.
 With status 3, only the cluster's objects can show that it fails.
 
@@ -42,11 +42,26 @@ Examples:
   portolan policy block shop/web shop/db policies
   portolan policy block shop/web 203.0.113.66:443 policies`
 
+const removeHelp = `
+${endsHelp}
+
+It deletes the allow, wait and deny lines of that connection at both ends, with
+their rules. Without a port, it takes every port. To keep a connection from
+being allowed again, run policy block instead.
+With status 1, another line or a policy of your own still allows it.
+
+--workload takes the place of CLIENT and SERVER. Run it once the pods of a
+deleted or renamed workload are gone.
+
+Examples:
+  portolan policy remove shop/api shop/db:5432 policies
+  portolan policy remove --workload shop/web policies`
+
 const compileHelp = `
 Edit portolan-access.txt, and then run this command. It needs no flows.
+  namespace shop
   allow shop/web -> shop/api:8080 | reason="checkout"
   deny shop/web -> shop/db:5432
-  workload shop/api Deployment app=api
 
 A typed line gets its rules, and a deleted line loses them.
 A connection between two namespaces has a line in the file of each.
@@ -58,7 +73,9 @@ or --check has found outdated policies. With status 3, a line is unchecked.
 
 Examples:
   portolan policy compile policies
-  portolan policy compile policies --check`
+  portolan policy compile policies --check
+  portolan policy compile policies --rename shop/web=shop/front
+  portolan policy compile policies --close billing`
 
 export function addPolicyAllow(policy: Command, context: CommandContext): void {
   addConnectionCommand(
@@ -94,6 +111,33 @@ function addConnectionCommand(command: Command, kind: 'allow' | 'block', { io, e
   })
 }
 
+export function addPolicyRemove(policy: Command, { io, end }: CommandContext): void {
+  const command = policy
+    .command('remove')
+    .description('Delete the lines and the rules of a connection or a workload')
+    .addHelpText('after', removeHelp)
+    .argument('[CLIENT]', 'Such as shop/web')
+    .argument('[SERVER[:PORT]]', 'Such as shop/api:8080')
+    .argument('[DIR]', `${directoryHelp} (default: ".")`)
+    .option('--workload <name>', 'Delete every line, rule and policy of this workload, such as shop/web', asText)
+  addInputOptions(command).action(async () => {
+    const { workload, ...flags } = command.opts<LinesFlags & { readonly workload?: string }>()
+    const [first, second, third] = command.args
+    const { runLines } = await import('./run-lines')
+    if (workload !== undefined && second === undefined)
+      end(await runLines(io, first ?? '.', flags, { kind: 'remove-workload', workload }))
+    else if (workload === undefined && first !== undefined && second !== undefined)
+      end(await runLines(io, third ?? '.', flags, { kind: 'remove', connection: [first, second] }))
+    else throw badArgument('name either CLIENT and SERVER, or one workload with --workload; DIR comes last')
+  })
+}
+
+type CompileFlags = LinesFlags & {
+  readonly check?: boolean
+  readonly rename?: readonly string[]
+  readonly close?: readonly string[]
+}
+
 export function addPolicyCompile(policy: Command, { io, end }: CommandContext): void {
   const command = policy
     .command('compile')
@@ -101,10 +145,26 @@ export function addPolicyCompile(policy: Command, { io, end }: CommandContext): 
     .addHelpText('after', compileHelp)
     .argument('[DIR]', directoryHelp, '.')
     .option('--check', 'Write nothing, and exit with status 1 if the policies would change')
-  addInputOptions(command).action(async (directory: string, flags: LinesFlags & { readonly check?: boolean }) => {
+    .addOption(
+      new Option('--rename <old=new>', 'Give a renamed or moved workload the lines of its old name; may repeat')
+        .argParser(repeatableOption(asText))
+        .conflicts(['check', 'close']),
+    )
+    .addOption(
+      new Option('--close <namespace>', 'Give a new namespace a default deny, and allow its declared calls; may repeat')
+        .argParser(repeatableOption(asNamespace))
+        .conflicts('check'),
+    )
+  addInputOptions(command).action(async (directory: string, flags: CompileFlags) => {
     const { runLines } = await import('./run-lines')
-    end(await runLines(io, directory, flags, { kind: flags.check ? 'check' : 'compile' }))
+    end(await runLines(io, directory, flags, actionOfCompile(flags)))
   })
+}
+
+function actionOfCompile({ check, rename, close }: CompileFlags): LinesAction {
+  if (rename !== undefined) return { kind: 'rename', renamings: rename }
+  if (close !== undefined) return { kind: 'close', namespaces: [...new Set(close)] }
+  return { kind: check ? 'check' : 'compile' }
 }
 
 function addInputOptions(command: Command): Command {

@@ -7,6 +7,7 @@ const subcommands: Readonly<Record<string, () => Promise<AddCommand>>> = {
   print: async () => (await import('./policy-print')).addPolicyPrint,
   allow: async () => (await import('./policy-lines')).addPolicyAllow,
   block: async () => (await import('./policy-lines')).addPolicyBlock,
+  remove: async () => (await import('./policy-lines')).addPolicyRemove,
   compile: async () => (await import('./policy-lines')).addPolicyCompile,
   import: async () => (await import('./policy-import')).addPolicyImport,
   verify: async () => (await import('./policy-verify')).addPolicyVerify,

@@ -59,6 +59,7 @@ async function importDirectory(io: Io, directory: string, flags: LinesFlags): Pr
   else {
     const layout = {
       ...setting,
+      directory,
       written,
       deleted,
       deployment: planEdits(edited, store, flags),

@@ -3,24 +3,16 @@
 import { readFile } from 'node:fs/promises'
 import { decodeBytes } from '#base/decode-bytes'
 import { badArgument, undefinedOnError } from '#base/failure'
-import { isGlob } from '#base/glob'
 import { shellCommand } from '#base/shell-command'
 import { selectsLiveCluster } from '#cli/input/read-inputs-objects'
 import { terminalStyle } from '#cli/io'
 import { printDay } from '#flows/instant'
 import { accessFile } from '#policies/access/access-line'
-import { withServiceWord } from '#policies/check/resolve-ends'
-import { parsePattern } from '#policies/patterns/parse-pattern'
-import { podEndsOf } from '#policies/patterns/pattern'
-import { hasArrow } from '#policies/patterns/typed-text'
-import { compileSource } from '#policies/source/compile-source'
 import { olderNamespacesAmong } from '#policies/source/convert-files'
 import type { LinesOutcome, LinesReport } from '#policies/source/lines-report'
 import type { KnownObjects, LinesSetting } from '#policies/source/lines-setting'
 import { ObjectsNeeded } from '#policies/source/lines-setting'
-import { setLines } from '#policies/source/set-lines'
-import type { LinesChoice } from '#policies/source/type-row'
-import { ownFilesOf } from '#policies/store/decision-store'
+import { inheritedFilesOf, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import { isReviewFile } from '#policies/store/decisions'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
@@ -32,13 +24,16 @@ import { isFile } from '#sources/optional-files'
 import { listChangedFiles } from '#sources/policies/changed-files'
 import { guardsOnlyDecisions } from '#sources/policies/code-owners'
 import { deployedPiecesOf } from '#sources/policies/deployed-pieces'
+import { findOverlaidDirectory } from '#sources/policies/find-overlaid-directory'
 import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import type { OpenOptions, PolicyStore } from '#sources/policies/open-policies'
+import { dirname } from '#system/paths'
 import type { ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
 import type { Io } from '../io'
 import { isDataFormat, printData } from '../output'
 import { withRepair } from './conflict-repair'
+import { commandOfAction } from './lines-command'
 import { tuneCompilerForDirectory } from './tune-v8'
 
 export type LinesFlags = ContextFlags & { readonly reason?: string; readonly output: string }
@@ -49,17 +44,18 @@ export async function runLines(
   flags: LinesFlags,
   action: LinesLayout['action'],
 ): Promise<ExitCode> {
-  const choice = 'connection' in action ? choiceOfAction(action, flags.reason) : undefined
+  const command = commandOfAction(action, flags.reason)
+  const further = action.kind === 'close' ? action.namespaces : []
   const { charts, download, values } = flags
   const reading = { charts, download, values, snapshots: await snapshotsAmong(flags.from) }
   tuneCompilerForDirectory(directory)
   const { today, commandOf, compileCommand } = settingOfDirectory(directory)
   const open = (allowedEnds?: readonly string[]): Promise<OpenedLines> =>
-    openLines(directory, { ...reading, allowedEnds }).catch((error) => Promise.reject(withRepair(error, directory)))
-  const runOn = (workspace: Workspace, objects: KnownObjects | undefined): LinesOutcome => {
-    const setting = { today, objects, commandOf }
-    return choice === undefined ? compileSource(workspace, setting) : setLines(workspace, choice, setting)
-  }
+    openLines(directory, { ...reading, allowedEnds }, { further, mayEditBase: !('connection' in action) }).catch(
+      (error) => Promise.reject(withRepair(error, directory)),
+    )
+  const runOn = (workspace: Workspace, objects: KnownObjects | undefined): LinesOutcome =>
+    command.run(workspace, { today, objects, commandOf })
   const decide = async (opened: OpenedLines): Promise<LinesOutcome & Pick<OpenedLines, 'store'>> => {
     const { store, workspace } = opened
     if (store.isPartial) {
@@ -67,7 +63,7 @@ export async function runLines(
       const outcome = undefinedOnError(() => runOn(workspace, undefined))
       return outcome === undefined ? decide(await open()) : { ...outcome, store }
     }
-    if (choice === undefined) rejectEmptyDirectory(workspace, directory)
+    if (!('connection' in action) && action.kind !== 'close') rejectEmptyDirectory(workspace, directory)
     const withManifests = { ...flags, hasManifests: deploysWorkloads(store) }
     return { ...(await withObjects(io, directory, withManifests, (objects) => runOn(workspace, objects))), store }
   }
@@ -75,12 +71,13 @@ export async function runLines(
     report: found,
     edited,
     store,
-  } = await decide(await open(allowedEndsOf(choice, flags))).catch((error) =>
+  } = await decide(await open(namesObjects(flags) ? undefined : command.allowedEnds)).catch((error) =>
     Promise.reject(withRepair(error, directory)),
   )
   const isCheck = action.kind === 'check'
   if (!isCheck) await store.write(edited)
-  const changed = [...new Set(listChangedFiles(edited, store).map(({ path }) => path))]
+  const files = listChangedFiles(edited, store)
+  const changed = [...new Set(files.map(({ path }) => path))]
   // Another order of the lines, or their conversion, is no disagreement.
   const paths = isCheck ? changed.filter((path) => !isReviewFile(path)) : changed
   const warnings = found.warnings.filter(
@@ -89,7 +86,10 @@ export async function runLines(
   const report: LinesReport = { ...found, warnings, status: isCheck && paths.length > 0 ? 'not-ready' : found.status }
   const layout = {
     action,
+    directory,
     paths,
+    editedNamespaces: [...edited.paths.keys()],
+    deletedPaths: isCheck ? [] : [...new Set(files.flatMap(({ path, after }) => (after === null ? path : [])))],
     commandOf,
     compileCommand,
     deployment: isCheck || isDataFormat(flags.output) ? undefined : planEdits(edited, store, flags),
@@ -116,34 +116,19 @@ export function settingOfDirectory(directory: string): LinesSetting & Pick<Lines
 
 type OpenedLines = { readonly store: PolicyStore; readonly workspace: Workspace }
 
-async function openLines(directory: string, options: OpenOptions): Promise<OpenedLines> {
-  const { store, namespaces } = await openEntryDirectory(directory, options)
-  return { store, workspace: new Map(namespaces.map((name) => [name, store.filesOf(name)])) }
-}
-
-/** Returns the namespaces of an allowed connection, if it names them, and the files alone may decide it. */
-function allowedEndsOf(choice: LinesChoice | undefined, flags: LinesFlags): readonly string[] | undefined {
-  if (choice?.verb !== 'allow' || namesObjects(flags)) return undefined
-  const ends = podEndsOf(choice.pattern).map(({ namespace }) => namespace)
-  return ends.some(isGlob) ? undefined : ends
+async function openLines(
+  directory: string,
+  options: OpenOptions,
+  { further, mayEditBase }: { readonly further: readonly string[]; readonly mayEditBase: boolean },
+): Promise<OpenedLines> {
+  const entry = await openEntryDirectory(directory, options)
+  const root = mayEditBase ? findOverlaidDirectory(entry) : undefined
+  const { store, namespaces } = root === undefined ? entry : await openEntryDirectory(directory, { ...options, root })
+  return { store, workspace: new Map([...namespaces, ...further].map((name) => [name, store.filesOf(name)])) }
 }
 
 function namesObjects(flags: LinesFlags): boolean {
   return flags.from !== undefined || selectsLiveCluster(flags)
-}
-
-function choiceOfAction(
-  { kind, connection }: Extract<LinesLayout['action'], { readonly connection: unknown }>,
-  reason: string | undefined,
-): LinesChoice {
-  if (connection.some(hasArrow))
-    throw badArgument(
-      `write the client and the server without an arrow, as in: portolan policy ${kind} shop/web shop/api:8080`,
-    )
-  const pattern = parsePattern(`${connection[0]} -> ${withServiceWord(connection[1])}`, 'the connection')
-  if (kind === 'allow' && pattern.ports === undefined)
-    throw badArgument(`${connection[1]} needs its port; add :PORT, or ':*' for all`)
-  return { verb: kind === 'allow' ? 'allow' : 'deny', pattern, reason: reason || undefined }
 }
 
 /** A file of `--from` is no manifest that the directory deploys if it is an export of a cluster. */
@@ -163,10 +148,13 @@ function deploysWorkloads({ repository }: PolicyStore): boolean {
 
 function rejectEmptyDirectory(workspace: Workspace, directory: string): void {
   const hasLines = ownFilesOf(storeOf(workspace)).some(({ access }) => access !== undefined)
-  if (!hasLines && olderNamespacesAmong(workspace, workspace.keys()).length === 0)
-    throw badArgument(
-      `${directory} has no ${accessFile}; name the directory of the policies, or write them with portolan policy review`,
-    )
+  if (hasLines || olderNamespacesAmong(workspace, workspace.keys()).length > 0) return
+  const shared = inheritedFilesOf(storeOf(workspace)).find((file) => parseAccessOf(file).namespaces.length > 0)
+  const advice =
+    shared === undefined
+      ? 'name the directory of the policies, or write them with portolan policy review or portolan policy import'
+      : shellCommand`its lines are in a shared base, so name that: ${dirname(shared.path)}`
+  throw badArgument(`${directory} has no ${accessFile}; ${advice}`)
 }
 
 /** Objects that the user names, and the directory's own manifests, are always read. Any others are read only if the files do not decide the command. */

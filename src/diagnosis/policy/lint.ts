@@ -16,6 +16,7 @@ import type { Cluster } from '#objects/model/cluster'
 import { trafficPolicyGapKind } from '#objects/model/traffic-policy/pod-attachment'
 import { sharedChainFindings } from './check-chain-sharing'
 import { lintAutopath } from './lint-autopath'
+import { lintHalves } from './lint-halves'
 
 /**
  * With `namespace`, the result covers the policies of that namespace and the cluster-wide ones.
@@ -24,7 +25,7 @@ import { lintAutopath } from './lint-autopath'
 export function queryLint(
   context: Context,
   namespace?: string,
-  { keepsUnmatched = false } = {},
+  { keepsUnmatched = false, findsHalves = true } = {},
 ): Report<readonly Finding[]> & { readonly policyCount: number } {
   const { cluster } = context
   requireNamespace(cluster, namespace)
@@ -39,6 +40,7 @@ export function queryLint(
     ...shared,
     ...findings.filter(isAboutPolicies),
     ...lintPolicies(preparedPoliciesOf(context).base),
+    ...(findsHalves ? lintHalves(context, preparedPoliciesOf(context).base) : []),
     ...lintAutopath(context),
     ...lintTrafficPolicies(cluster),
   ].filter((one) => isInScope(one.object?.namespace) && !isAboutHostNetworkPeer(cluster, one) && !isRefuted(one))

@@ -91,6 +91,11 @@ export const lintFindings = {
     meaning: 'Pods with egress rules cannot reach cluster DNS over UDP or TCP.',
     fix: 'Allow egress to cluster DNS on port 53, over UDP and TCP.',
   },
+  'policy.half-missing': {
+    severity: 'warning',
+    meaning: 'A rule allows a call between pods at one end, and the policies of the other end deny it.',
+    fix: 'Allow the call at the other end too, or delete the rule.',
+  },
   'policy.redundant-rule': {
     severity: 'info',
     meaning: 'Another rule with the same action matches all of this rule’s traffic.',

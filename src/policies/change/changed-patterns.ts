@@ -147,7 +147,10 @@ export function newOpenNamespaceItems({
   const open = [...namespacesToStart(lasting, ['all'])].filter(
     (name) => next.has(name) && !old.has(name) && closedDirections(viewOf(lasting, name)).length === 0,
   )
-  return openNamespaceItems(lasting, open, homeOfClosedCluster(head))
+  return openNamespaceItems(lasting, open, homeOfClosedCluster(head)).map((item) => ({
+    ...item,
+    situation: { ...item.situation, isNew: true },
+  }))
 }
 
 /** Returns the items of the stated groups whose next member the change cuts off, or that it states without their rules. */

@@ -7,12 +7,13 @@ import { ciliumPeerOf } from '#network/cilium/policy/compile/rule'
 import { textOfPeer } from '#network/policy/evaluate/peer-text'
 import { coversRule, coversSelector, coversSubject } from '#network/policy/lint/covers'
 import type { CompiledPolicy, PeerMatch, PolicyRule } from '#network/policy/rules/policy-rule'
-import { narrowedRule, splitRules } from '#network/policy/rules/split-rules'
+import { narrowedRule, type PeerOnPort, splitRules } from '#network/policy/rules/split-rules'
 import type { LabelSelector } from '#objects/model/selector'
 import { describeSelected } from '#policies/items/describe-selector'
 import { portsTitle, ruleTitle } from '#policies/items/rule-titles'
 import { demandOf } from '#policies/reach/pod-requirements'
 import type { Change } from './assess-change'
+import { staysAdmitted, wasAdmitted } from './kept-access'
 
 /** A rule at one end. The policies of the other end can still deny what it opens. */
 export type ChangedRule = {
@@ -22,14 +23,19 @@ export type ChangedRule = {
 }
 
 /** A rule with one peer and one port. */
-type RuleWithPeer = { readonly rule: PolicyRule; readonly peer: PeerMatch | undefined }
+type RuleWithPeer = { readonly rule: PolicyRule; readonly peer: PeerMatch | undefined; readonly written: PeerOnPort }
 
-export function changedRules({ before, after, policies }: Change): readonly ChangedRule[] {
+export function changedRules(change: Change): readonly ChangedRule[] {
+  const { before, after, policies } = change
   const [old, next] = [before.lasting.policyIndex.policies, after.lasting.policyIndex.policies]
   const isChanged = ({ source }: CompiledPolicy): boolean => policies.has(printRef(source.object))
   return [
-    ...next.filter(isChanged).flatMap((policy) => rulesBeyond(policy, old, 'opens')),
-    ...old.filter(isChanged).flatMap((policy) => rulesBeyond(policy, next, 'closes')),
+    ...next
+      .filter(isChanged)
+      .flatMap((policy) => rulesBeyond(policy, old, 'opens', (part) => wasAdmitted(change, part))),
+    ...old
+      .filter(isChanged)
+      .flatMap((policy) => rulesBeyond(policy, next, 'closes', (part) => staysAdmitted(change, part))),
   ]
 }
 
@@ -38,13 +44,16 @@ function rulesBeyond(
   policy: CompiledPolicy,
   others: readonly CompiledPolicy[],
   effect: ChangedRule['effect'],
+  isInOthers: (part: PeerOnPort) => boolean,
 ): readonly ChangedRule[] {
   const opposite = effect === 'opens' ? 'closes' : 'opens'
   const name = printRef(policy.source.object)
   const subject = describeSelected(policy.subject)
   const covering = others.filter((other) => other.direction === policy.direction && selectsAllOf(other, policy))
   const known = covering.filter(({ tier }) => tier === policy.tier).flatMap(partsOf)
-  const parts = partsOf(policy).filter((part) => !known.some((other) => coversPart(other, part)))
+  const parts = partsOf(policy).filter(
+    (part) => !known.some((other) => coversPart(other, part)) && !isInOthers(part.written),
+  )
   const grants = [...groupBy(parts, ({ rule, peer }) => `${rule.path} ${titleOfPeer(peer)}`).values()].map((same) => {
     const [{ rule, peer }] = same
     const ports = new Set(same.flatMap((part) => (part.rule.ports === 'any' ? [] : part.rule.ports)))
@@ -76,7 +85,7 @@ function titleOfPeer(peer: PeerMatch | undefined): string {
 }
 
 function partsOf(policy: CompiledPolicy): readonly RuleWithPeer[] {
-  return splitRules(policy).map((part) => ({ peer: part.peer, rule: narrowedRule(part) }))
+  return splitRules(policy).map((part) => ({ peer: part.peer, rule: narrowedRule(part), written: part }))
 }
 
 function selectsAllOf({ subject: outer }: CompiledPolicy, { subject: inner }: CompiledPolicy): boolean {

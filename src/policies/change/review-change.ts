@@ -59,6 +59,8 @@ import { absentPortItems, lostServiceItems, type ServicePortLost } from './codes
 import { type SourceUnread, unreadSourceItems } from './codes/source-unread'
 import type { TargetPortMoved } from './codes/target-port-moved'
 import type { WorkloadLimited } from './codes/workload-limited'
+import type { RenamedWorkload, WorkloadRemoved } from './codes/workload-removed'
+import { removedWorkloadItems, renamedWorkloadsOf } from './codes/workload-removed'
 import { compareSides, type Difference } from './compare-sides'
 import { cutItems, dependsOnUnreadBase, isCut, uncomparedCutNote } from './cut-items'
 import { lineNotes } from './line-notes'
@@ -93,6 +95,7 @@ export type ChangeSituation =
   | TargetPortMoved
   | ServicePortClosed
   | WorkloadLimited
+  | WorkloadRemoved
 
 /** The review of a change as one serializable value. */
 export type ChangeReview = {
@@ -113,6 +116,8 @@ export type ChangeReview = {
   readonly meshObjects?: readonly string[]
   /** The load balancers and routes whose outside access it edits, if any. */
   readonly entrances?: readonly EntranceEdit[]
+  /** The workloads that it renames or moves, and whose rules stay for their old pods. */
+  readonly renamed?: readonly RenamedWorkload[]
   /** Set if the input has a cluster, and the repository has kustomizations or charts. */
   readonly renderScope?: RenderScope
   /** What became of each file and object that differs. */
@@ -237,7 +242,7 @@ function judge(
       ...absentPortItems(change, namespace),
       ...openedItems(change, namespace),
       ...newWorkloadItems(change, namespace),
-      ...replacedClientItems(change, namespace),
+      ...replacedClientItems(change, namespace, isUnrecorded),
       ...missingRecordItems(change, namespace, access, findings),
       ...unreadSourceItems(change, namespace),
     ].map((item) => ({ ...item, namespace })),
@@ -254,6 +259,7 @@ function judge(
     ...cutGroupItems(change),
     ...newlyRefutedItems(change),
     ...newOpenNamespaceItems(change),
+    ...removedWorkloadItems(change, isUnrecorded),
     ...newTrialItems(change),
     ...lostDenialItems(change),
     ...uncompiledItems(change),
@@ -270,6 +276,7 @@ function judge(
   )
   const meshObjects = meshEditsOf(change).map(({ object }) => object)
   const entrances = entranceEditsOf(change)
+  const renamed = renamedWorkloadsOf(change)
   const exposure = measureChange(change)
   const { origin } = change.after.lasting
   const result: ChangeReview = {
@@ -295,6 +302,7 @@ function judge(
     account,
     ...(meshObjects.length > 0 && { meshObjects }),
     ...(entrances.length > 0 && { entrances }),
+    ...(renamed.length > 0 && { renamed }),
     decisions: [
       ...change.addedDecisions.map((decision) => describeAdded(change, decision)),
       ...change.removedDecisions.map((decision) => describeChanged('removed', decision)),

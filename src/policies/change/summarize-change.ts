@@ -48,6 +48,7 @@ import { type ChangedPatterns, describeChangedPatterns } from './changed-pattern
 import { isRetired, isWorse } from './cut-items'
 import { gainsSubject } from './gained-subjects'
 import { closedDirections } from './isolation'
+import { wasAdmitted } from './kept-access'
 
 export type ChangeSummary = {
   /** The namespaces that get a default deny. */
@@ -111,7 +112,7 @@ export function summarizeChange(change: Change): ChangeSummary {
   const isNew = (grant: PeerOnPort, view: Pick<Assessed, 'context' | 'namespace'>): boolean =>
     !grantsByPolicy(before.lasting.policyIndex)(viewOf(before.lasting, view.namespace), grant.policy).has(
       keyOfAllowed(view, grant),
-    )
+    ) && !wasAdmitted(change, grant)
   const examined = views.map((view) =>
     examineRules(view, viewOf(before.lasting, view.namespace), (grant) => isNew(grant, view)),
   )

@@ -5,7 +5,7 @@ import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
-import type { PeerOnPort } from '#network/policy/rules/split-rules'
+import { type PeerOnPort, splitRules } from '#network/policy/rules/split-rules'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { policiesByName } from '#policies/files/deployed-state'
 import { hasRecordedRule } from '#policies/files/older-rules'
@@ -15,7 +15,8 @@ import type { AnySituation, Item, ListedItem } from '#policies/items/item'
 import { keyOfPart } from '#policies/items/rule-parts'
 import { selectorText } from '#policies/items/rule-titles'
 import { wideRulesOf } from '#policies/items/wide-rules'
-import { isDeclaredCall, isOwnPublicUrl, withoutRemoval } from '#policies/review/judge-unrecorded'
+import { isOwnPublicUrl } from '#policies/needs/stated-call'
+import { isDeclaredCall, withoutRemoval } from '#policies/review/judge-unrecorded'
 import { allowedPartsOf, keyOfAllowed, selectsByLabels } from './allowed-parts'
 import { type Change, statesToJudge } from './assess-change'
 import { changedRules } from './changed-rules'
@@ -26,6 +27,7 @@ import { movedPortItems, type TargetPortMoved } from './codes/target-port-moved'
 import { limitedWorkloadItems, type WorkloadLimited } from './codes/workload-limited'
 import { maySelectIn } from './example-pods'
 import { closedDirections } from './isolation'
+import { isOfEndedWorkload, staysAdmitted, wasAdmitted } from './kept-access'
 import { riskItem } from './risk-item'
 import { type ChangeSide, effectOf } from './side'
 
@@ -64,7 +66,6 @@ function countsWithoutRecord(change: Change, item: ListedItem): boolean {
     case 'workload-unseen':
     case 'record-incomplete':
     case 'rule-wide':
-    case 'namespace-open':
       return false
     case 'rule-open':
       return liftsDefaultDeny(viewOf(after.lasting, namespace), item)
@@ -123,11 +124,13 @@ function unjudgedPolicyItems(change: Change, namespace: string): readonly Item<A
   const needsProof = (policy: string): boolean =>
     isChanged(policy) && (hasUnreadPods || (resources.length > 0 && closingPoliciesOf(change).has(policy)))
   const kept = new Set(allowedPartsOf(after.policies).map((part) => keyOfAllowed(after, part)))
-  const lost = allowedPartsOf(before.policies).filter((part) => !kept.has(keyOfAllowed(before, part)))
+  const lost = allowedPartsOf(before.policies).filter(
+    (part) => !kept.has(keyOfAllowed(before, part)) && !staysAdmitted(change, part) && !isOfEndedWorkload(change, part),
+  )
   const ofUnread = [
     ...lost.filter((part) => lacksWorkloads || mayConcernUnreadPods(before, part)).map(({ policy }) => policy),
     ...restrictingPolicies(before, after).filter((policy) => mayConcernUnreadPods(after, { policy })),
-    ...(lacksWorkloads ? liftingPolicies(before, after).filter(({ source }) => source.object.namespace) : []),
+    ...(lacksWorkloads ? liftingPolicies(change, before, after).filter(({ source }) => source.object.namespace) : []),
   ].filter(({ source }) => needsProof(printRef(source.object)))
   const ofRecord = isWrittenFromRecord(change.base) ? lost.map(({ policy }) => policy) : []
   const names = [...new Set([...ofUnread, ...ofRecord].map(({ source }) => printRef(source.object)))]
@@ -200,11 +203,16 @@ function mayConcernUnreadPods(
 }
 
 /** The policies that can undo an isolation: those whose subject loses it, and those that open every port of every pod. */
-function liftingPolicies(before: Assessed, after: Assessed): readonly CompiledPolicy[] {
+function liftingPolicies(change: Change, before: Assessed, after: Assessed): readonly CompiledPolicy[] {
   const opensEveryPod = ({ subject, rules }: CompiledPolicy): boolean =>
     rules.some(({ ports }) => ports === 'any') &&
     after.policyIndex.semantics.matchSubject(subject, after.unlabeledPod.of)
-  return [...restrictingPolicies(after, before), ...after.policies.filter(opensEveryPod)]
+  return [
+    ...restrictingPolicies(after, before),
+    ...after.policies.filter(
+      (policy) => opensEveryPod(policy) && !splitRules(policy).every((part) => wasAdmitted(change, part)),
+    ),
+  ]
 }
 
 /** The policies that can take access away: by a deny rule, or by isolating pods in a direction that was open. */

@@ -10,6 +10,7 @@ import { checkAllowed, doubtsOfLines } from './check-allowed'
 import { checkBlocked, checkDenials } from './check-denials'
 import { absentEndsOf, checkEndsOfLines, doubtsOfDenied, findWrongEnd } from './check-ends'
 import { checkGuarantees } from './check-guarantees'
+import { conflictsOfInheritedRules } from './check-inherited-rules'
 import { checkOtherEnds } from './check-other-ends'
 import { conflictsOfRules } from './check-rules'
 import { checkWaysOfAllowed } from './check-ways'
@@ -59,6 +60,7 @@ function checkDirectory(
   )
   return [
     { conflicts: conflictsOfRules(workspace, compared) },
+    { conflicts: conflictsOfInheritedRules(workspace, namespaces) },
     checkGuarantees(files, namespaces),
     { conflicts: conflictsOfWorkloads(workspace, namespaces) },
     ...checkOtherEnds(files, permits),

@@ -56,6 +56,8 @@ export type RulesDiffer = RuleChanges & {
   readonly undefinedLines: readonly string[]
   /** The lines that would keep the rules which a person has added. */
   readonly unlisted: readonly string[]
+  /** The directory to compile, if the lines are in a base that several clusters share. */
+  readonly base?: string
 }
 
 /** The access file at `path` lacks these `workload` lines, so its rules do not select the workload's pods. */

@@ -106,7 +106,7 @@ export function listPlainDirectory(
   const isApart =
     kustomization === undefined && ours.every((path) => path.startsWith(folder)) && (isNamed(folder) || hasOthers)
   const isNew = given.isOnly === false && kustomization === undefined && ours.length === 0 && folder === ''
-  const usual = isNew ? `${portableNameOf(namespace)}/` : isApart ? folder : ''
+  const usual = isNew ? `${parentOfNamespaces(folders)}${portableNameOf(namespace)}/` : isApart ? folder : ''
   const home = { directory: settledFolderOf(files, namespace, ownPolicies, given) ?? usual, kustomization }
   const skipped = (kustomization === undefined ? policies : [])
     .filter((object) => (namespaceOf(object) ?? namespace) === namespace)
@@ -117,6 +117,18 @@ export function listPlainDirectory(
     homes: { namespace: home, workloads: home },
     doubts: [...given.doubts, ...contents.doubts, ...new Set(skipped)],
   }
+}
+
+/** Returns the one folder below which the other namespaces have folders with their names, or else the directory itself. */
+function parentOfNamespaces(folders: readonly Folder[]): string {
+  const parents = folders.flatMap(({ path, byNamespace }) => {
+    const parent = directoryOf(path.slice(0, -1))
+    const isOwn = (name: string | undefined): boolean =>
+      name !== undefined && path === `${parent}${portableNameOf(name)}/`
+    return [...byNamespace].some(([name, own]) => isOwn(name) && own.some(selectsAllPods)) ? parent : []
+  })
+  const [parent = '', other] = new Set(parents)
+  return other === undefined ? parent : ''
 }
 
 /** New policies go beside the default deny, so that whatever applies that applies them too. The first ones go beside their lines. */

@@ -6,7 +6,6 @@ import { badRequest } from '#diagnosis/context/query-error'
 import { refOf } from '#objects/model/meta'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { isOfPortolan } from '#policies/access/access-of'
-import { checkFiles } from '#policies/check/check-files'
 import { keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { deletePolicy } from '#policies/handwritten/delete-policy'
 import type { Edited } from '#policies/reconcile/edit-workspace'
@@ -14,16 +13,15 @@ import { editPolicies } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { compileSource } from '#policies/source/compile-source'
-import { convertNamespaces, olderNamespacesAmong, rejectEarlierEdits } from '#policies/source/convert-files'
 import type { LinesReport } from '#policies/source/lines-report'
 import { emptyReport, reportOf, warningsOfWrite } from '#policies/source/lines-report'
 import type { KnownCluster, LinesSetting } from '#policies/source/lines-setting'
 import { knownClusterOf, verdictOf } from '#policies/source/lines-setting'
+import { compiledWorkspaceOf } from '#policies/source/reject-uncompiled'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import { unknownPlatform } from '#policies/store/lines/platform-line'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, withStoredFiles } from '#policies/store/workspace'
-import { CompileNeeded } from '#policies/write/refuse-edits'
 import { choosePolicies } from './choose-policies'
 import { comparisonFor } from './compare-rules'
 import type { FoundPolicy } from './found-policy'
@@ -38,11 +36,7 @@ export type ImportOutcome = { readonly report: ImportReport; readonly edited: Ed
 
 /** `found` are the policies of the files, or of a cluster. It throws a `QueryError` if the access would change. */
 export function importPolicies(given: Workspace, found: readonly FoundPolicy[], setting: LinesSetting): ImportOutcome {
-  const older = olderNamespacesAmong(given, given.keys())
-  rejectEarlierEdits(given, older, setting)
-  const converted = convertNamespaces(given, older, setting)
-  if (checkFiles(converted, { kind: 'directory' }).conflicts.some(({ kind }) => kind === 'rules-differ'))
-    throw new CompileNeeded(["no file was changed, because Portolan's policies do not follow their lines"])
+  const converted = compiledWorkspaceOf(given, setting)
   const cluster = knownClusterOf(setting, converted)
   const planned = planNamespaces(converted, found, cluster)
   const [first] = planned.filter(({ imported }) => imported.length > 0)

@@ -12,6 +12,7 @@ import { resolvePodAddresses } from '#policies/reach/resolve-service'
 import type { KnownCluster, KnownObjects } from '#policies/source/lines-setting'
 import type { Workspace } from '#policies/store/workspace'
 import { whyUnwritable } from './choose-patterns'
+import { declaredCallsOf } from './declared-calls'
 import { addressesOfCluster, platformLineOf, workloadFinderOf } from './describe-cluster'
 import { permitsOfPattern } from './permits-of-pattern'
 import { findSelectedWorkloads } from './selected-workloads'
@@ -36,6 +37,7 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
       platformOf: (namespace) => platformLineOf(viewOf(assessment, namespace)),
       findWorkloads: workloadFinderOf(assessment),
       findSelected: (pods) => findSelectedWorkloads(assessment, pods),
+      declaredCallsOf: (namespace) => declaredCallsOf(assessment, namespace),
       addresses: () => addressesOfCluster(assessment),
       problemOfEnd: (end) => (inventory.byKey.size === 0 ? undefined : problemOfEnd(populationOf(assessment), end)),
       problemOfServer: (pattern) => problemOfServer(inventory, pattern),

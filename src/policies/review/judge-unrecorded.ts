@@ -26,6 +26,7 @@ import type { Item } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
 import { patternItems, patternsInScope } from '#policies/items/pattern-items'
 import { type Need, namespacesOf, subjectOf } from '#policies/needs/need'
+import { isStatedCall } from '#policies/needs/stated-call'
 import { applyDecisions } from '#policies/plans/apply-decisions'
 import { checkDenyPolicies } from '#policies/plans/check-deny-policies'
 import { podsOfWord } from '#policies/plans/choose-groups'
@@ -183,23 +184,10 @@ function factsOfDenial({ assessment }: Assessed, { facts, connections }: Item): 
 /** Whether a setting states the connection. Every workload is assumed to use cluster DNS, which counts only if it calls something. */
 export function isDeclaredCall({ clusterNeeds }: Pick<ClusterAssessment, 'clusterNeeds'>, need: Need): boolean {
   const { owner } = need.source
-  if (!need.bundle?.isStandard || owner === undefined) return isStated(need)
+  if (!need.bundle?.isStandard || owner === undefined) return isStatedCall(need)
   return (clusterNeeds.byNamespace.get(owner.namespace) ?? []).some(
-    (one) => one.source.owner === owner && isStated(one),
+    (one) => one.source.owner === owner && isStatedCall(one),
   )
-}
-
-function isStated(need: Need): boolean {
-  const { reasons, bundle, source, target, uses } = need
-  const isToItself = source.owner === target.owner && source.owner?.running.size === 1
-  if (reasons.size === 0 || bundle?.isStandard) return false
-  return isToItself ? uses.some(({ namesOwn }) => namesOwn === 'replicas') : !isOwnPublicUrl(need)
-}
-
-/** True if every setting that declares a connection has only the client's own public URL. */
-export function isOwnPublicUrl({ uses }: Need): boolean {
-  const declared = uses.filter(({ declaration }) => declaration !== undefined)
-  return declared.length > 0 && declared.every(({ namesOwn }) => namesOwn === 'route')
 }
 
 /** The first reviewed namespace whose policies stand in the way, or else that of either end. */

@@ -37,7 +37,7 @@ import {
   rejectIsolatingRules,
   rejectOpenedDenials,
 } from './check-new-lines'
-import { completePlatforms } from './complete-platform'
+import { completePlatforms, warningsOfPlatforms } from './complete-platform'
 import { convertNamespaces, olderNamespacesAmong, rejectEarlierEdits } from './convert-files'
 import { defineWords, warningsOfWorkloads } from './define-words'
 import type { LinesOutcome, LineWarning } from './lines-report'
@@ -49,7 +49,7 @@ import type { NamespaceWrite } from './write-lines'
 import { withCurrentCopies, writeLines } from './write-lines'
 
 /** It throws a `QueryError` for a bad line, and for a rule of which it cannot tell whether a person has added it. */
-export function compileSource(given: Workspace, setting: LinesSetting): LinesOutcome {
+export function compileSource(given: Workspace, setting: LinesSetting, { storesRemovals = true } = {}): LinesOutcome {
   const completed = completePlatforms(given, setting)
   rejectBrokenFiles(completed, [...completed.keys()])
   const older = olderNamespacesAmong(completed, completed.keys())
@@ -65,7 +65,7 @@ export function compileSource(given: Workspace, setting: LinesSetting): LinesOut
   const changed = compared.filter(isChanged)
   const written = writeLines(defined, changed.map(writeOf), { isStated: ({ id }) => isPatternStated(defined, id) })
   const names = compared.map(({ line }) => line.name)
-  const workspace = withCurrentCopies(withRemovals(written, compared, setting.today), names)
+  const workspace = withCurrentCopies(withRemovals(written, storesRemovals ? compared : [], setting.today), names)
 
   const added = compared.flatMap(({ comparison }) => comparison.missing.flatMap(({ permits }) => permits))
   const refused = conflictsOfGuarantees(defined, workspace, added, setting)
@@ -76,6 +76,7 @@ export function compileSource(given: Workspace, setting: LinesSetting): LinesOut
   const warnings = [
     ...resolved.warnings,
     ...warningsOfWorkloads(workspace, setting),
+    ...warningsOfPlatforms(given, completed),
     ...inexpressibleWarnings(defined, compared),
     ...warningsOfWrite(given, workspace),
   ]

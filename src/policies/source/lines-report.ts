@@ -28,6 +28,14 @@ export type LineWarning =
   | { readonly kind: 'inside-denial'; readonly denial: string }
   /** The write has printed these policies without the comments that a person had put in their `spec`. */
   | { readonly kind: 'comments-dropped'; readonly paths: readonly string[] }
+  /** No cluster was read, so the new `platform` line has the usual place of cluster DNS. */
+  | { readonly kind: 'dns-assumed'; readonly paths: readonly string[] }
+  /** The lines of a renamed workload stay for its old pods. */
+  | { readonly kind: 'former-stays'; readonly workload: string }
+  /** A setting declares this call, and no line can allow it. */
+  | { readonly kind: 'call-refused'; readonly call: string; readonly problem: string }
+  /** These had no rule left. */
+  | { readonly kind: 'policies-deleted'; readonly policies: readonly string[] }
   /** The write has converted these files to the present format. */
   | { readonly kind: 'converted'; readonly paths: readonly string[] }
 

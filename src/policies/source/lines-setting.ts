@@ -32,6 +32,8 @@ export type KnownCluster = ObjectFacts & {
   readonly findWorkloads: WorkloadFinder
   /** Returns the workloads that have a pod with these labels. */
   readonly findSelected: (pods: SelectedPods) => readonly SelectedWorkload[]
+  /** Returns the calls with an end in a namespace that a setting declares, and that the user has not denied. */
+  readonly declaredCallsOf: (namespace: string) => readonly Pattern[]
   readonly addresses: () => Pick<PlatformLine, 'nodes' | 'apiServers'>
   readonly platformOf: (namespace: string) => PlatformLine
   /** Returns the pattern with a workload in place of the address of each of its pods. */

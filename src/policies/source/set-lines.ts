@@ -10,6 +10,7 @@ import { podEndsOf } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { splitVerb } from '#policies/store/line-fields'
 import { printWorkloadLines } from '#policies/store/lines/workload-line'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
@@ -45,14 +46,20 @@ export function setLines(given: Workspace, typed: LinesChoice, setting: LinesSet
   const workspace = withCurrentCopies(change.workspace, namespaces)
   const kind = verb === 'allow' ? 'allowed' : 'blocked'
   const address = addressOf(typed.pattern.server)
-  const verdict = verdictOf(setting, workspace, { kind, pattern, address, former: converted })
+  const changed = changedLinesOf(converted, workspace)
+  // Without its denial, a connection may work or fail, as the other lines say.
+  const isLifted = verb === 'none' && changed.removedLines.some((line) => splitVerb(line).verb === 'deny')
+  const claim = isLifted
+    ? ({ kind: 'directory', namespaces: [] } as const)
+    : ({ kind, pattern, address, former: converted } as const)
+  const verdict = verdictOf(setting, workspace, claim)
   const warnings = [
     ...resolutionOf(typed.pattern, pattern),
     ...change.warnings,
     ...warningsOfWorkloads(workspace, setting),
     ...warningsOfWrite(given, workspace),
   ]
-  const report = { ...reportOf(verdict, warnings), ...changedLinesOf(converted, workspace) }
+  const report = { ...reportOf(verdict, warnings), ...changed }
   return { report, edited: editedSince(given, workspace) }
 }
 
@@ -81,7 +88,7 @@ function noNamespaceError(workspace: Workspace, pattern: Pattern): Error {
   )
 }
 
-function changedLinesOf(before: Workspace, after: Workspace): Pick<LinesReport, 'addedLines' | 'removedLines'> {
+export function changedLinesOf(before: Workspace, after: Workspace): Pick<LinesReport, 'addedLines' | 'removedLines'> {
   const changed = ownFilesOf(storeOf(after)).flatMap((file) => {
     const old = storeOf(before).get(file.path)?.file
     return old === undefined || old.access === file.access

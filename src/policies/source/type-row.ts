@@ -82,4 +82,6 @@ export type LinesChoice = {
   readonly verb: 'allow' | 'deny' | 'none'
   readonly pattern: Pattern
   readonly reason?: string | undefined
+  /** With `none`: the denials go too, and a stated line leaves no `ask` line, so that the files are as they were before. */
+  readonly isUndo?: boolean
 }

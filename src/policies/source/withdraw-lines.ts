@@ -36,7 +36,7 @@ import { convertedNamespaceOf, writeLines } from './write-lines'
 /** With the verb `none`, it stores no denial, and no choice in bulk takes the removed connections again. */
 export function withdrawLines(
   given: Workspace,
-  { verb, pattern, reason }: LinesChoice,
+  { verb, pattern, reason, isUndo }: LinesChoice,
   namespaces: readonly string[],
   setting: LinesSetting,
 ): LinesEdit {
@@ -70,8 +70,11 @@ export function withdrawLines(
     const removed = joinLines([stored]).filter(isInside)
     // One decision can have several lines, such as one for its Service, and one for the lookup of its name.
     const ids = new Set(removed.map(({ id }) => id))
+    const lifted = stored.notes.filter(
+      (note) => isUndo && note.verb === 'deny' && beyond(accessIn(note), holes).length === 0,
+    )
     const isReplaced = (note: AccessLine): boolean =>
-      note.verb === 'deny' &&
+      lifted.some(({ id }) => id === note.id) ||
       own.some(({ id, place }) => id === note.id && (verb === 'none') === (place === note.place))
     const lines = {
       permits: stored.permits.filter(({ facts }) => !ids.has(facts.id)),
@@ -94,7 +97,7 @@ export function withdrawLines(
     { isStated: ({ id }) => !inside.some((stated) => stated.id === id) },
   )
   const removals = changes.flatMap(({ removed, write: { namespace } }) =>
-    (verb === 'none' ? removed : []).flatMap(({ id, title = '' }) =>
+    (verb === 'none' ? removed.filter(({ by }) => !isUndo || by !== 'pattern') : []).flatMap(({ id, title = '' }) =>
       connectionsOfTitle(title).map((own) => ({
         namespace,
         line: printRemoval({ id, title: own }, setting.today, reason),

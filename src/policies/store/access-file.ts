@@ -64,11 +64,8 @@ const verbs = [...accessVerbs, 'format', 'platform', 'namespace', 'group', 'work
 export function parseAccessFile(text: string, path: string): AccessFile {
   const { statements, comments } = splitStatements(text, path)
   const byVerb = groupBy(statements, ({ verb }) => verb)
-  const versions = (byVerb.get('format') ?? []).map(({ rest, place }) => parseFormat(rest, accessFormat, place))
-  if (statements.length > 0 && versions.length === 0)
-    throw badRequest(
-      `${path} lacks the line "format ${accessFormat}"; add it, or restore the file from version control`,
-    )
+  const stated = (byVerb.get('format') ?? []).map(({ rest, place }) => parseFormat(rest, accessFormat, place))
+  const versions = stated.length > 0 || statements.length === 0 ? stated : [formatOfTypedFile(statements, path)]
   const unknown = statements.find(({ verb }) => !verbs.includes(verb))
   if (unknown !== undefined) throw unknownVerbError(unknown)
   const format = versions.length === 0 ? undefined : Math.max(...versions)
@@ -131,6 +128,17 @@ export function parseAccessFile(text: string, path: string): AccessFile {
     notes,
     comments,
   }
+}
+
+/** A person who starts a file need not type its format. Every release has written one, so other files have lost it. */
+function formatOfTypedFile(statements: readonly Statement[], path: string): number {
+  if (statements.some(({ verb, text }) => accessVerbs.some((one) => one === verb) && isOlderLine(text)))
+    throw badRequest(`${path} lacks its format line; restore the file from version control`)
+  if (!statements.some(({ verb }) => verb === 'namespace'))
+    throw badRequest(
+      `${path} closes no namespace; add a line such as "namespace shop". If its lines are for the namespaces below it, add the line "format ${accessFormat}"`,
+    )
+  return accessFormat
 }
 
 function splitStatements(

@@ -83,7 +83,10 @@ function keptRowsOf(
       const expanded = expandRow(context, stored.row, stored.place)
       // A typed line waits for `policy compile` if the file did not say which pods it names, or had an earlier format.
       const wasUndefined = old.format !== accessFormat || unresolvedWordsOf(old.context, stored.row).length > 0
-      const isPending = wasUndefined && stored.patterns.every(({ id }) => !linesById.has(id))
+      const lacking = stored.patterns.filter(({ id }) => !linesById.has(id)).length
+      // One undefined word among several must not become a line without rules.
+      const isPending =
+        wasUndefined && (lacking === stored.patterns.length || (lacking > 0 && old.format === accessFormat))
       return {
         stored,
         expanded,

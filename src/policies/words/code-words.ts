@@ -16,6 +16,7 @@ import { wordUnreadSource } from './download-words'
 import { note } from './fact-words'
 import { wordNewcomers, wordOfferedGroup, wordUndecidedGroups } from './group-words'
 import { wordForeignRecord, wordLack } from './lack-words'
+import { wordRemovedWorkload } from './lay-out-lifecycle'
 import type { FactLine } from './layout'
 import { wordAccessElsewhere } from './like-words'
 import { wordChangedEntrance, wordClosedPort, wordLimitedWorkload, wordLostDns, wordMovedPort } from './loss-words'
@@ -313,6 +314,7 @@ const wordings: Wordings = {
   'workload-limited': wordLimitedWorkload,
   'dns-lost': wordLostDns,
   'entrance-changed': wordChangedEntrance,
+  'workload-removed': wordRemovedWorkload,
   'workload-replaced': wordReplacedWorkload,
   'rule-exceeds': wordExceedingRule,
   'access-elsewhere': wordAccessElsewhere,

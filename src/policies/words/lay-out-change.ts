@@ -17,6 +17,7 @@ import { wordUnprovenDenials } from './denial-words'
 import { layOutDownload } from './download-words'
 import { besideClosed, layOutAccess, wordUnexplained } from './lay-out-access'
 import { layOutItem } from './lay-out-items'
+import { layOutLifecycleSteps } from './lay-out-lifecycle'
 import { type Block, field, gap } from './layout'
 import { wordEntrances } from './loss-words'
 import { layOutChangedPatterns, wordWeakenedGuarantees } from './pattern-words'
@@ -110,6 +111,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     ...field('Rendered', wordRenderScope(change.renderScope)),
     ...findings.flatMap((finding) => field('Warning', wordFinding(finding))),
     ...layOutDownload(`${layout.command}${shellCommand` --base ${layout.base}`}`, layout.unreadHosts ?? []),
+    ...layOutLifecycleSteps(change, layout.directory),
     ...layOutLineSteps(change, layout.directory),
     ...layOutNextSteps(items, layout),
   ]

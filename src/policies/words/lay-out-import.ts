@@ -40,7 +40,9 @@ export function layOutImport(report: ImportReport, layout: ImportLayout): readon
     ...(addedLines.length === 0 ? [] : [lines]),
     ...field(
       'Files',
-      written.length === 0 ? [] : [`Wrote ${counted(written.length, 'file')}, and deleted ${deleted.length}.`],
+      written.length === 0
+        ? []
+        : [`Wrote ${counted(written.length, 'file')}${deleted.length === 0 ? '' : `, and deleted ${deleted.length}`}.`],
     ),
     ...field('Stays', wordStaying(report)),
     ...field('Warning', firstLines(warnings.flatMap(wordHalf), maxListed)),

@@ -11,14 +11,27 @@ import { layOutEditedFiles } from './apply-words'
 import { wordConflict, wordDoubt, wordFailingWay, wordLabels } from './conflict-words'
 import type { Block } from './layout'
 import { field } from './layout'
+import { layOutLaterRemovals, layOutTrialStep, wordRemoval } from './lifecycle-words'
 import { counted } from './phrases'
 
+export type LinesAction =
+  | { readonly kind: 'allow' | 'block'; readonly connection: TypedConnection }
+  | { readonly kind: 'remove'; readonly connection: TypedConnection }
+  | { readonly kind: 'remove-workload'; readonly workload: string }
+  /** Each is `OLD=NEW`. */
+  | { readonly kind: 'rename'; readonly renamings: readonly string[] }
+  | { readonly kind: 'close'; readonly namespaces: readonly string[] }
+  | { readonly kind: 'compile' | 'check' }
+
 export type LinesLayout = Pick<LinesSetting, 'commandOf'> & {
-  readonly action:
-    | { readonly kind: 'allow' | 'block'; readonly connection: TypedConnection }
-    | { readonly kind: 'compile' | 'check' }
+  readonly action: LinesAction
+  /** As the user named it. */
+  readonly directory: string
   /** The files that were written, or that `--check` would write. */
   readonly paths: readonly string[]
+  readonly editedNamespaces?: readonly string[]
+  /** Those of `paths` that were deleted. */
+  readonly deletedPaths?: readonly string[]
   readonly compileCommand: string
   /** How the changed policies are deployed. */
   readonly deployment: Parameters<typeof layOutEditedFiles>[0] | undefined
@@ -29,6 +42,7 @@ export type LinesLayout = Pick<LinesSetting, 'commandOf'> & {
 const warningLabels: Partial<Record<LineWarning['kind'], string>> = {
   'inside-denial': 'Note',
   'end-absent': 'Note',
+  'policies-deleted': 'Note',
   resolved: 'Resolved',
   unchecked: 'Unchecked',
   possible: 'Unchecked',
@@ -48,9 +62,16 @@ export function layOutLines(report: LinesReport, layout: LinesLayout): readonly 
       isCheck ? 'Would deny' : 'Denies',
       report.defaultDenies.map((one) => `all other ${one}`),
     ),
-    ...field(isCheck ? 'Outdated' : 'Wrote', layout.paths),
+    ...field(
+      isCheck ? 'Outdated' : 'Wrote',
+      layout.paths.filter((path) => !layout.deletedPaths?.includes(path)),
+    ),
+    ...field('Deleted', layout.deletedPaths ?? []),
     ...layOutFindings(report, layout),
-    ...layOutNextStep(report, layout),
+    ...(layout.action.kind === 'close'
+      ? layOutTrialStep(report, layout.action.namespaces, layout)
+      : layOutNextStep(report, layout)),
+    ...layOutLaterRemovals(report, layout.directory),
   ]
 }
 
@@ -88,10 +109,13 @@ function verdictOf({ status, conflicts, warnings }: LinesReport, { action, paths
           }
     return blocks[status]
   }
+  if (action.kind === 'remove') return block(...wordRemoval(action.connection, status, paths.length > 0))
   if (conflicts.some(({ kind }) => kind === 'guarantee') && paths.length === 0)
     return block('NOT READY', 'The files conflict with a guarantee, and no file was changed.')
   if (conflicts.length > 0) return block('NOT READY', `The lines have ${counted(conflicts.length, 'conflict')}.`)
   if (status === 'not-ready') return block('NOT READY', 'The policies do not follow the lines.')
+  if (status === 'ready' && action.kind === 'remove-workload')
+    return block('REMOVED', `The files have no line or rule for ${action.workload} any more.`)
   const follows = `The policies ${paths.length === 0 || action.kind === 'check' ? '' : 'now '}follow the lines`
   return status === 'ready'
     ? block('OK', `${follows}.`)
@@ -108,7 +132,7 @@ function layOutConflict(conflict: LineConflict, { action, commandOf }: LinesLayo
     commands: [commandOf(verb, conflict.connection)],
   })
   if (conflict.kind === 'wrong-end') return [...cause, ...layOutMeant(conflict, commandOf)]
-  if (action.kind === 'allow' || action.kind === 'block') return cause
+  if ('connection' in action) return cause
   if (conflict.kind === 'end-denies')
     return [...cause, fix('Allow it at both ends:', 'allow'), fix('Or block it at both:', 'block', '')]
   return conflict.kind === 'guarantee' && conflict.policy === undefined
@@ -121,6 +145,7 @@ function layOutMeant({ verb, meant }: WrongEnd, commandOf: LinesLayout['commandO
 }
 
 function layOutWarning(warning: LineWarning, layout: LinesLayout): readonly Block[] {
+  if (warning.kind === 'former-stays') return []
   const wrong = warning.kind === 'possible' && warning.conflict.kind === 'wrong-end' ? warning.conflict : undefined
   return [
     ...field(warningLabels[warning.kind] ?? 'Warning', wordWarning(warning, layout)),
@@ -128,7 +153,10 @@ function layOutWarning(warning: LineWarning, layout: LinesLayout): readonly Bloc
   ]
 }
 
-function wordWarning(warning: LineWarning, { compileCommand, lacksCodeOwner }: LinesLayout): readonly string[] {
+function wordWarning(
+  warning: Exclude<LineWarning, { readonly kind: 'former-stays' }>,
+  { compileCommand, lacksCodeOwner }: LinesLayout,
+): readonly string[] {
   switch (warning.kind) {
     case 'labels-differ':
       return wordLabels(warning)
@@ -159,6 +187,17 @@ function wordWarning(warning: LineWarning, { compileCommand, lacksCodeOwner }: L
       return [`No line can express the rule of ${warning.policy} at ${warning.place}, so it stays.`]
     case 'inside-denial':
       return [`The wider denial of ${warning.denial} stays, and blocks everything else inside it.`]
+    case 'dns-assumed':
+      return [
+        `No cluster was read, so ${joinWithLimit(warning.paths, 2)} assumes that cluster DNS is kube-system/k8s-app=kube-dns.`,
+        'If it is elsewhere, as with OpenShift or a cache on each node, delete the platform line, and compile with --context.',
+      ]
+    case 'call-refused':
+      return [`A setting declares ${withPlainArrows(warning.call)}, which got no line: ${warning.problem}`]
+    case 'policies-deleted':
+      return [
+        `${joinWithLimit(warning.policies, 3)} had no rule left. policy apply deletes such a policy from the cluster, and kubectl apply does not.`,
+      ]
     case 'comments-dropped':
       return [wordLostComments(warning.paths)]
     default:

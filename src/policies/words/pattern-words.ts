@@ -194,7 +194,7 @@ export function wordUnmatchedPattern({
   }
 }
 
-export function wordOpenNamespace({ namespaces, isSeries }: NamespaceOpen): Words {
+export function wordOpenNamespace({ namespaces, isSeries, isNew }: NamespaceOpen): Words {
   const flags = namespaces.slice(0, 3).map((name) => `--start ${name}`)
   return {
     facts: [
@@ -204,7 +204,9 @@ export function wordOpenNamespace({ namespaces, isSeries }: NamespaceOpen): Word
       ),
       ...(isSeries ? [line('Note', 'these namespaces replace each other, so one decision covers the next ones')] : []),
       fixWithFlags(
-        `to close it, review the directory with -A ${flags.join(' ')}`,
+        isNew
+          ? 'to close it, run the command under To close'
+          : `to close it, review the directory with -A ${flags.join(' ')}`,
         'to close it, select it under Scope',
       ),
     ],

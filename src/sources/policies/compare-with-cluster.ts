@@ -73,10 +73,22 @@ export function compareWithCluster(
   const isNamed = (entry: EntryPoint): boolean =>
     isKnownDeployed(repository, entry) || entry.pieces.some(({ installed }) => installed)
 
+  // The manifests of a base stand in for the cluster, so they lack every workload that the change adds or renames.
+  const { base, isOwnCluster } = repository
+  const isEditedByChange = ({ name, isPlain }: EntryPoint): boolean =>
+    isOwnCluster === true &&
+    base !== undefined &&
+    (isPlain ||
+      base.entryPoints.some(
+        (earlier) =>
+          earlier.name === name && objectsIn(base, earlier, scope).some((one) => applied.has(keyOfObject(one))),
+      ))
+
   const presenceOf = memoize((entry: EntryPoint): Presence => {
     if (expectedMarksOf(entry).some((mark) => ofCluster.has(mark))) return 'marked'
     const isChart = slotsIn(entry).some(({ kind }) => kind === 'chart')
     const found = foundMarksOf(entry)
+    if (found.length === 0 && isEditedByChange(entry)) return 'unknown'
     if (found.length === 0) return !isNamed(entry) && (isChart || hasWorkload(entry)) ? 'absent' : 'unknown'
     // Where there is nothing to render, the plain files can be the output of a chart.
     const mayBeRelease = isChart || repository.entryPoints.every(({ isPlain }) => isPlain)

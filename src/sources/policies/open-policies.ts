@@ -87,6 +87,8 @@ export type OpenOptions = ReadOptions &
     readonly snapshots?: readonly string[] | undefined
     /** Set if the applied objects are the repository's own manifests. */
     readonly isOwnCluster?: boolean
+    /** Takes this directory for the whole repository, so that nothing outside it counts. */
+    readonly root?: string | undefined
     /** Set for both sides of a change. */
     readonly tree?: Tree
     /** Set for its head. */
@@ -176,6 +178,7 @@ export async function openPolicies(
 async function readDirectory(given: string, all: OpenOptions, only: string | undefined): Promise<OpenedRepository> {
   const {
     meantFor,
+    root: givenRoot,
     isOwnCluster = false,
     marks = new Map(),
     applied = emptyCluster,
@@ -191,7 +194,7 @@ async function readDirectory(given: string, all: OpenOptions, only: string | und
     allowedEnds,
     ...wanted
   } = all
-  const top = tree?.root ?? (await findRoot(given))
+  const top = tree?.root ?? (givenRoot && resolve(givenRoot)) ?? (await findRoot(given))
   const without = snapshots
     .flatMap((file) => (isWithin(top, file) ? relative(top, file) : []))
     .concat(tree?.without ?? [])

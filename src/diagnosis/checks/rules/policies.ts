@@ -58,7 +58,8 @@ const unexplainedLint = memoizePerContext((context) => {
   return queryLint(
     context.gaps.some(isMeshGap) ? { ...context, gaps: context.gaps.filter((gap) => !isMeshGap(gap)) } : context,
     undefined,
-    { keepsUnmatched: true },
+    // `check` reports each declared call that fails, whether or not one end has its rule.
+    { keepsUnmatched: true, findsHalves: false },
   ).result.filter((one) => !isUnmatchedPeer(one) || !explained.has(fieldOf(one)))
 })
 

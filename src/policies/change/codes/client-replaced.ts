@@ -14,6 +14,7 @@ import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owne
 import { judgeNeed } from '#policies/standing/judge-need'
 import { type Change, type Stage, statesToJudge } from '../assess-change'
 import { changedWorkloads } from '../changed-workloads'
+import { removedWorkloadsOf } from '../removed-workloads'
 import { riskItem } from '../risk-item'
 
 /**
@@ -27,17 +28,27 @@ export type ClientReplaced = {
 }
 
 /** Lists the removed workloads of `namespace` whose likely successors lack their access. */
-export function replacedClientItems(change: Change, namespace: string): readonly Item<ClientReplaced>[] {
-  const items = statesToJudge(change).map((state) => replacedClientItemsIn(change, namespace, state))
+export function replacedClientItems(
+  change: Change,
+  namespace: string,
+  isUnrecorded: boolean,
+): readonly Item<ClientReplaced>[] {
+  const items = statesToJudge(change).map((state) => replacedClientItemsIn(change, { namespace, isUnrecorded }, state))
   return items.find(({ length }) => length > 0) ?? []
 }
 
-function replacedClientItemsIn(change: Change, namespace: string, state: keyof Stage): readonly Item<ClientReplaced>[] {
+function replacedClientItemsIn(
+  change: Change,
+  { namespace, isUnrecorded }: { readonly namespace: string; readonly isUnrecorded: boolean },
+  state: keyof Stage,
+): readonly Item<ClientReplaced>[] {
   const [before, after] = [change.before[state], change.after[state]]
   const { added, removed } = changedWorkloads(change)
   const removedNames = new Set(removed.map(printOwner))
+  // Without a record, `workload-removed` asks about a workload that has lines.
+  const withLines = isUnrecorded ? removedWorkloadsOf(change).map(({ workload }) => workload) : []
   return removed
-    .filter((client) => client.namespace === namespace)
+    .filter((client) => client.namespace === namespace && !withLines.includes(client))
     .flatMap((client) => {
       const view = viewOf(after, namespace)
       const ownerOf = (workload: KnownWorkload): PodOwner => ownerOfPod(view.inventory, { ...workload, workload })
@@ -63,8 +74,8 @@ function replacedClientItemsIn(change: Change, namespace: string, state: keyof S
         )
       const titles = lost.length > 0 ? lost.map(needTitle) : storedAccessLacked(after, former, successors)
       if (successors.length === 0 || titles.length === 0) return []
-      // Without objects, a review has only the workloads of the record.
-      const possible = view.context.hasObjects ? possibleReplacements(after).map(idOfReplacement) : []
+      // Only a review with a record and with objects takes the id of a replacement.
+      const possible = view.context.hasObjects && !isUnrecorded ? possibleReplacements(after).map(idOfReplacement) : []
       return riskItem<ClientReplaced>(view, {
         kind: 'unseen',
         meaning: `replaced ${printOwner(client)}`,

@@ -17,6 +17,8 @@ export type NamespaceOpen = {
   readonly namespaces: readonly string[]
   /** Set if they replace each other, so that an acceptance covers the next ones too. */
   readonly isSeries: boolean
+  /** Set if a change adds them, so that they have no flows yet. */
+  readonly isNew?: boolean
 }
 
 export function isClusterClosed({ acceptances }: Decisions): boolean {

@@ -1,0 +1,82 @@
+/** Turns the arguments of `policy allow`, `block`, `remove` and `compile` into a function of the directory's files. */
+
+import { badArgument } from '#base/failure'
+import { isGlob } from '#base/glob'
+import { withServiceWord } from '#policies/check/resolve-ends'
+import type { TypedConnection } from '#policies/check/verdict'
+import { parsePattern, parsePatternEnd } from '#policies/patterns/parse-pattern'
+import type { Pattern } from '#policies/patterns/pattern'
+import { podEndsOf } from '#policies/patterns/pattern'
+import { hasArrow } from '#policies/patterns/typed-text'
+import { closeNamespaces } from '#policies/source/close-namespace'
+import { compileSource } from '#policies/source/compile-source'
+import type { LinesOutcome } from '#policies/source/lines-report'
+import type { LinesSetting } from '#policies/source/lines-setting'
+import { removeConnection, removeWorkload } from '#policies/source/remove-lines'
+import type { Renaming } from '#policies/source/rename-workload'
+import { renameWorkloads } from '#policies/source/rename-workload'
+import { setLines } from '#policies/source/set-lines'
+import type { WorkloadEnd } from '#policies/store/lines/workload-line'
+import type { Workspace } from '#policies/store/workspace'
+import type { LinesAction } from '#policies/words/lay-out-lines'
+
+export type LinesCommand = {
+  readonly run: (workspace: Workspace, setting: LinesSetting) => LinesOutcome
+  /** The namespaces of an allowed connection, if it names them. The other directories may not matter then. */
+  readonly allowedEnds?: readonly string[] | undefined
+}
+
+/** It throws for a mistake in the arguments. */
+export function commandOfAction(action: LinesAction, reason: string | undefined): LinesCommand {
+  switch (action.kind) {
+    case 'allow':
+    case 'block': {
+      const pattern = parseConnectionOf(action.kind, action.connection)
+      if (action.kind === 'allow' && pattern.ports === undefined)
+        throw badArgument(`${action.connection[1]} needs its port; add :PORT, or ':*' for all`)
+      const choice = { verb: action.kind === 'allow' ? 'allow' : 'deny', pattern, reason: reason || undefined } as const
+      const ends = podEndsOf(pattern).map(({ namespace }) => namespace)
+      return {
+        run: (workspace, setting) => setLines(workspace, choice, setting),
+        allowedEnds: action.kind === 'allow' && !ends.some(isGlob) ? ends : undefined,
+      }
+    }
+    case 'remove': {
+      const pattern = parseConnectionOf(action.kind, action.connection)
+      return { run: (workspace, setting) => removeConnection(workspace, pattern, setting) }
+    }
+    case 'remove-workload': {
+      const workload = parseWorkload(action.workload, '--workload')
+      return { run: (workspace, setting) => removeWorkload(workspace, workload, setting) }
+    }
+    case 'rename': {
+      const renamings = action.renamings.map(parseRenaming)
+      return { run: (workspace, setting) => renameWorkloads(workspace, renamings, setting) }
+    }
+    case 'close':
+      return { run: (workspace, setting) => closeNamespaces(workspace, action.namespaces, setting) }
+    default:
+      return { run: (workspace, setting) => compileSource(workspace, setting) }
+  }
+}
+
+function parseConnectionOf(command: string, connection: TypedConnection): Pattern {
+  if (connection.some(hasArrow))
+    throw badArgument(
+      `write the client and the server without an arrow, as in: portolan policy ${command} shop/web shop/api:8080`,
+    )
+  return parsePattern(`${connection[0]} -> ${withServiceWord(connection[1])}`, 'the connection')
+}
+
+function parseRenaming(text: string): Renaming {
+  const [former = '', successor, further] = text.split('=')
+  if (successor === undefined || further !== undefined)
+    throw badArgument(`--rename needs the old and the new name, as in shop/web=shop/front, and has ${text}`)
+  return { former: parseWorkload(former, '--rename'), successor: parseWorkload(successor, '--rename') }
+}
+
+function parseWorkload(text: string, flag: string): WorkloadEnd {
+  const end = parsePatternEnd(text, 'client', flag)
+  if (end.kind === 'workload' && !isGlob(end.namespace)) return end
+  throw badArgument(`${flag} needs one workload, as in shop/web, and has ${text}`)
+}

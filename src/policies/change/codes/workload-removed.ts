@@ -1,0 +1,41 @@
+/** `workload-removed`: a change no longer deploys a workload, and keeps its rules. Any pod with its labels would get them. */
+
+import { viewOf } from '#policies/assessment/namespace-view'
+import type { ListedItem } from '#policies/items/item'
+import { printOwner } from '#policies/record/pod-owners'
+import type { Change } from '../assess-change'
+import { removedWorkloadsOf } from '../removed-workloads'
+import { riskItem } from '../risk-item'
+
+/** The names are those of a line. */
+export type WorkloadRemoved = {
+  readonly kind: 'workload-removed'
+  readonly workload: string
+  readonly connections: readonly string[]
+  /** The new workloads that may be this one under another name. */
+  readonly candidates: readonly string[]
+}
+
+/** A workload whose rules rightly stay for its old pods. Without `hasLines`, its successor only has the same labels. */
+export type RenamedWorkload = { readonly former: string; readonly successor: string; readonly hasLines: boolean }
+
+/** With a record, `client-replaced` asks about a workload that may have been renamed. */
+export function removedWorkloadItems(change: Change, isUnrecorded: boolean): readonly ListedItem<WorkloadRemoved>[] {
+  return removedWorkloadsOf(change).flatMap(({ workload, name, namespace, connections, candidates, successor }) => {
+    if (successor !== undefined || (candidates.length > 0 && !isUnrecorded)) return []
+    const items = riskItem<WorkloadRemoved>(viewOf(change.after.lasting, namespace), {
+      kind: 'open',
+      meaning: `removed ${printOwner(workload)}`,
+      extent: connections,
+      title: `the change removes ${printOwner(workload)}, and keeps its rules`,
+      situation: { kind: 'workload-removed', workload: name, connections, candidates },
+    })
+    return items.map((item) => ({ ...item, namespace }))
+  })
+}
+
+export function renamedWorkloadsOf(change: Change): readonly RenamedWorkload[] {
+  return removedWorkloadsOf(change).flatMap(({ name, successor }) =>
+    successor === undefined ? [] : { former: name, successor: successor.name, hasLines: successor.hasLines },
+  )
+}

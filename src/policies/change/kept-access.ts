@@ -1,0 +1,89 @@
+/** Tells a rule that a change only rewrites, or whose workload is gone, from one whose access it opens or closes. */
+
+import { printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
+import { memoize } from '#base/memoize'
+import type { PeerOnPort } from '#network/policy/rules/split-rules'
+import { refOf } from '#objects/model/meta'
+import type { EditablePolicy } from '#policies/access/access-of'
+import { editablePoliciesIn } from '#policies/access/access-of'
+import { isSameEnd } from '#policies/access/beyond'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { comparisonFor } from '#policies/import/compare-rules'
+import { findUnsupportedField } from '#policies/import/supported-fields'
+import type { WrittenRule } from '#policies/reconcile/own-policies'
+import { rulesOfPolicy } from '#policies/reconcile/own-policies'
+import { parseInput } from '#policies/store/workspace'
+import type { Change } from './assess-change'
+import { endedSelectorsOf } from './removed-workloads'
+import type { ChangeSide } from './side'
+
+/** True if the base already admits all that a part of a rule of the head does. */
+export function wasAdmitted(change: Change, part: PeerOnPort): boolean {
+  const { base, head } = rulesOfSides(change)
+  return base.contains(head.rulesOf(part))
+}
+
+/** True if the head still admits all that a part of a rule of the base does. */
+export function staysAdmitted(change: Change, part: PeerOnPort): boolean {
+  const { base, head } = rulesOfSides(change)
+  return head.contains(base.rulesOf(part))
+}
+
+/** True if a part of a rule of the base names a workload that is gone, and whose lines the change deletes. */
+export function isOfEndedWorkload(change: Change, part: PeerOnPort): boolean {
+  const rules = rulesOfSides(change).base.rulesOf(part)
+  const isEnded = ({ client, server }: WrittenRule): boolean =>
+    endedSelectorsOf(change).some((pods) => isSameEnd(pods, client) || isSameEnd(pods, server))
+  return rules.length > 0 && rules.every(isEnded)
+}
+
+type SideRules = {
+  /** It is empty unless selectors, ranges and ports are all that its policy has. */
+  readonly rulesOf: (part: PeerOnPort) => readonly WrittenRule[]
+  readonly contains: (rules: readonly WrittenRule[]) => boolean
+}
+
+const rulesOfSides = memoize(({ base, head, before, after }: Change) => ({
+  base: rulesOfSide(base, before.lasting),
+  head: rulesOfSide(head, after.lasting),
+}))
+
+function rulesOfSide({ workspace }: ChangeSide, { context, policyIndex }: ClusterAssessment): SideRules {
+  const byNamespace = new Map<string, ReadonlyMap<string, EditablePolicy>>()
+  const policiesIn = (namespace: string): ReadonlyMap<string, EditablePolicy> =>
+    getOrAdd(byNamespace, namespace, () => {
+      const input = workspace.get(namespace)
+      const named = editablePoliciesIn(context.cluster, namespace).map(
+        (one) => [printRef(refOf(one.meta)), one] as const,
+      )
+      return new Map(
+        named.filter(([name, policy]) => {
+          const manifest = input && parseInput(namespace, input).manifests.get(name)
+          return manifest !== undefined && findUnsupportedField(manifest, policy) === undefined
+        }),
+      )
+    })
+  const comparisons = new Map<string, (rules: readonly WrittenRule[]) => readonly WrittenRule[]>()
+  return {
+    rulesOf({ policy: { source }, rule, peer, port }) {
+      const policy = policiesIn(source.object.namespace ?? '').get(printRef(source.object))
+      const own = (policy === undefined ? [] : rulesOfPolicy(policy)).filter((one) => one.source.rulePath === rule.path)
+      const narrowed = own.filter(
+        (one) => one.source.peerPath === (peer?.path ?? rule.path) && one.source.portPath === (port?.path ?? rule.path),
+      )
+      return narrowed.length > 0 ? narrowed : own
+    },
+    contains(rules) {
+      const [first] = rules
+      if (first === undefined) return false
+      const { kind, namespace = '' } = first.source.policy
+      const compare = getOrAdd(comparisons, `${kind} ${namespace}`, () =>
+        comparisonFor({ seesClusterIps: policyIndex.semantics.view?.seesClusterIps })(
+          [...policiesIn(namespace).values()].filter(({ meta }) => meta.kind === kind).flatMap(rulesOfPolicy),
+        ),
+      )
+      return compare(rules).length === 0
+    },
+  }
+}

@@ -1,0 +1,78 @@
+/** `policy compile --rename`: gives a renamed or moved workload the lines of its former name. Those stay, because the old pods still run. */
+
+import { matchesGlob } from '#base/glob'
+import { groupBy } from '#base/group-by'
+import { badRequest } from '#diagnosis/context/query-error'
+import { namespaceOfEnd } from '#policies/access/access'
+import { isPods, printEnd } from '#policies/patterns/pattern'
+import { editedSince } from '#policies/reconcile/edited-since'
+import type { StoredFile } from '#policies/store/decision-store'
+import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { isPodsWord } from '#policies/store/lines/end-word'
+import type { Row } from '#policies/store/lines/row'
+import { printRow } from '#policies/store/lines/row'
+import type { WorkloadEnd } from '#policies/store/lines/workload-line'
+import type { Workspace } from '#policies/store/workspace'
+import { accessFileOf, isConverted, storeOf, withStoredFiles } from '#policies/store/workspace'
+import { compileSource } from './compile-source'
+import type { LinesOutcome } from './lines-report'
+import type { LinesSetting } from './lines-setting'
+import { compiledWorkspaceOf } from './reject-uncompiled'
+import { requireWorkload } from './remove-lines'
+import { changedLinesOf } from './set-lines'
+import { renamedRowsOf, rowsNaming, withRenamedGuarantees } from './workload-rows'
+
+export type Renaming = { readonly former: WorkloadEnd; readonly successor: WorkloadEnd }
+
+export function renameWorkloads(given: Workspace, renamings: readonly Renaming[], setting: LinesSetting): LinesOutcome {
+  const compiled = compiledWorkspaceOf(given, setting)
+  const typed = renamings.reduce(withSuccessor, compiled)
+  const { report, edited } = compileSource(typed, setting)
+  // The compiler writes no rule that violates a guarantee, and then the typed lines must not be stored either.
+  if (edited.workspace === typed && report.status === 'not-ready') return { report, edited: editedSince(given, given) }
+  const kept = renamings.map(({ former }) => ({ kind: 'former-stays', workload: printEnd(former) }) as const)
+  return {
+    report: {
+      ...report,
+      ...changedLinesOf(compiled, edited.workspace),
+      opened: [],
+      warnings: [...report.warnings, ...kept],
+    },
+    edited: editedSince(given, edited.workspace),
+  }
+}
+
+function withSuccessor(workspace: Workspace, { former, successor }: Renaming): Workspace {
+  requireWorkload(workspace, former)
+  if (printEnd(former) === printEnd(successor)) throw badRequest(`--rename has ${printEnd(former)} at both sides`)
+  const files = ownFilesOf(storeOf(workspace))
+  const home = isConverted(workspace, successor.namespace) ? accessFileOf(workspace, successor.namespace) : undefined
+  const copies = files.flatMap((file) =>
+    rowsNaming(file, former)
+      .flatMap(({ row }) => renamedRowsOf(row, former, successor))
+      .flatMap((row) => {
+        const isShared = parseAccessOf(file).namespaces.length === 0
+        const targets = isShared
+          ? [file]
+          : [file, ...(home === undefined ? [] : [home])].filter((one) => governs(one, row))
+        return targets.map(({ path }) => ({ path, text: printRow(row) }))
+      }),
+  )
+  const byPath = groupBy(copies, ({ path }) => path)
+  const edited = files.map((file) => {
+    const stored = new Set(parseAccessOf(file).rows.map(({ row }) => printRow(row)))
+    const added = [...new Set(byPath.get(file.path)?.map(({ text }) => text))].filter((text) => !stored.has(text))
+    const newline = file.access?.includes('\r\n') ? '\r\n' : '\n'
+    const access = added.length === 0 ? file.access : [file.access, ...added, ''].join(newline)
+    return withRenamedGuarantees({ ...file, access }, former, successor)
+  })
+  return withStoredFiles(workspace, edited)
+}
+
+/** True if the file has the namespace of an end of the row. */
+function governs(file: StoredFile, { clients, servers }: Row): boolean {
+  return [...clients, ...servers].filter(isPodsWord).some(({ pattern, end }) => {
+    const glob = pattern && isPods(pattern) ? pattern.namespace : ((end && namespaceOfEnd(end)) ?? '*')
+    return parseAccessOf(file).namespaces.some((name) => matchesGlob(glob, name))
+  })
+}

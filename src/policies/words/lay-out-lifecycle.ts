@@ -1,0 +1,68 @@
+/** What the review of a change says about a deleted, renamed or moved workload and about a new namespace, with one command for each. */
+
+import { shellCommand } from '#base/shell-command'
+import { joinWithLimit } from '#base/text'
+import type { WorkloadRemoved } from '#policies/change/codes/workload-removed'
+import type { ChangeReview } from '#policies/change/review-change'
+import type { Block, FactLine } from './layout'
+import { layOutRemovalsAfterRollout, placeOf, removeWorkloadCommand } from './lifecycle-words'
+import { firstLines } from './phrases'
+
+export function wordRemovedWorkload({ connections, candidates }: WorkloadRemoved): {
+  readonly facts: readonly FactLine[]
+  readonly accepting: string
+} {
+  const note = `${joinWithLimit(candidates, 3)} may be its new name or place, and lacks its lines`
+  return {
+    facts: [
+      { label: 'Why', text: 'any pod with its labels would get its access' },
+      ...firstLines(connections, 5).map((text) => ({ label: 'Line', text })),
+      ...(candidates.length === 0 ? [] : [{ label: 'Note', text: note }]),
+    ],
+    accepting: 'Keep the rules, because something else deploys the workload now.',
+  }
+}
+
+export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, directory = 'DIR'): readonly Block[] {
+  const compile = (flags: string): string => `portolan policy compile${placeOf(directory)}${flags}`
+  const renameFlag = (former: string, successor: string): string => shellCommand` --rename ${`${former}=${successor}`}`
+  const commands = (label: string, intro: string, own: readonly string[]): readonly Block[] =>
+    own.length === 0 ? [] : [{ kind: 'commands', label, intro, commands: own }]
+  const situations = items.map(({ facts: [situation] }) => situation)
+  const removed = situations.filter((situation) => situation.kind === 'workload-removed')
+  const open = situations.flatMap((situation) => (situation.kind === 'namespace-open' ? situation.namespaces : []))
+  const withoutLines = renamed.filter(({ hasLines }) => !hasLines)
+  return [
+    ...removed.flatMap(({ workload, candidates }) => [
+      ...candidates
+        .slice(0, 3)
+        .flatMap((candidate) =>
+          commands('If renamed', `This gives ${candidate} the lines of ${workload}, which stay for the old pods:`, [
+            compile(renameFlag(workload, candidate)),
+          ]),
+        ),
+      ...commands('If deleted', `This deletes every line, rule and policy of ${workload}:`, [
+        removeWorkloadCommand(workload, directory),
+      ]),
+    ]),
+    ...commands(
+      'Renamed',
+      `The rules still match ${joinWithLimit(
+        withoutLines.map(({ successor }) => successor),
+        3,
+      )}, but the lines have the old name. This adds the new one:`,
+      withoutLines.length === 0
+        ? []
+        : [compile(withoutLines.map((one) => renameFlag(one.former, one.successor)).join(''))],
+    ),
+    ...layOutRemovalsAfterRollout(
+      renamed.flatMap(({ former, hasLines }) => (hasLines ? former : [])),
+      directory,
+    ),
+    ...commands(
+      'To close',
+      'This writes the default deny, allows the declared calls, and offers a trial:',
+      open.length === 0 ? [] : [compile(open.map((name) => shellCommand` --close ${name}`).join(''))],
+    ),
+  ]
+}

@@ -1,0 +1,77 @@
+/** The sentences and the commands for what ends or begins without flows: a line, a workload, a name and a namespace. */
+
+import { shellCommand } from '#base/shell-command'
+import { joinWithLimit } from '#base/text'
+import type { TypedConnection } from '#policies/check/verdict'
+import type { LinesReport } from '#policies/source/lines-report'
+import type { Block } from './layout'
+
+export function wordRemoval(
+  connection: TypedConnection,
+  status: LinesReport['status'],
+  isChanged: boolean,
+): readonly [verdict: string, text: string] {
+  const title = connection.join(' → ')
+  const done = isChanged ? `The files have no line for ${title} any more` : `The files have no line for ${title}`
+  if (status === 'ready') return [isChanged ? 'REMOVED' : 'UNCHANGED', `${done}.`]
+  return status === 'unknown'
+    ? ['UNKNOWN', `${done}, but it may still work.`]
+    : ['NOT READY', `${done}, but it still works.`]
+}
+
+export function placeOf(directory: string): string {
+  return directory === '.' ? '' : shellCommand` ${directory}`
+}
+
+export function removeWorkloadCommand(workload: string, directory: string): string {
+  return shellCommand`portolan policy remove --workload ${workload}` + placeOf(directory)
+}
+
+export function layOutLaterRemovals({ warnings }: LinesReport, directory: string): readonly Block[] {
+  return layOutRemovalsAfterRollout(
+    warnings.flatMap((warning) => (warning.kind === 'former-stays' ? warning.workload : [])),
+    directory,
+  )
+}
+
+export function layOutRemovalsAfterRollout(workloads: readonly string[], directory: string): readonly Block[] {
+  if (workloads.length === 0) return []
+  return [
+    {
+      kind: 'commands',
+      label: 'Later',
+      intro: `The rules of ${joinWithLimit(workloads, 3)} stay for the old pods. Once those are gone, remove them:`,
+      commands: workloads.map((workload) => removeWorkloadCommand(workload, directory)),
+    },
+  ]
+}
+
+type TrialStepLayout = {
+  readonly directory: string
+  readonly deployment: { readonly enforce: readonly string[] } | undefined
+  readonly editedNamespaces?: readonly string[]
+}
+
+/** No setting declares a call that is only in the code, so a new namespace is offered a trial. */
+export function layOutTrialStep(
+  { conflicts }: LinesReport,
+  closed: readonly string[],
+  { directory, deployment, editedNamespaces = [] }: TrialStepLayout,
+): readonly Block[] {
+  if (conflicts.length > 0) return []
+  const enforce = deployment?.enforce ?? []
+  // The other end of a declared call needs its rule also during the trial.
+  const others = (enforce.length === 0 ? [] : editedNamespaces).filter((namespace) => !closed.includes(namespace))
+  const intro =
+    'Commit the files. Any call without a line will fail. To keep such calls working while you record them, start a trial:'
+  const trial = [
+    ...(others.length === 0 ? [] : [applyCommandOf(directory, others)]),
+    `${applyCommandOf(directory, closed)} --trial 7d`,
+  ]
+  const atOnce: Block = { kind: 'commands', label: '', intro: 'Or enforce the policies at once:', commands: enforce }
+  return [{ kind: 'commands', label: 'Next', intro, commands: trial }, ...(enforce.length === 0 ? [] : [atOnce])]
+}
+
+function applyCommandOf(directory: string, namespaces: readonly string[]): string {
+  return shellCommand`portolan policy apply ${directory}` + namespaces.map((name) => shellCommand` -n ${name}`).join('')
+}

@@ -1,0 +1,79 @@
+/** `policy import` and `policy compile` in repositories that Kustomize renders. */
+
+import { execFileSync } from 'node:child_process'
+import { expect, test } from 'vitest'
+import { accessAtEachEnd, millApps, millPolicies, repositoryWith } from '../support/handwritten-mill'
+import { describeLab } from './describe-lab'
+import { useRenderTools } from './repository-fixtures'
+
+type Repository = ReturnType<typeof repositoryWith>
+
+const listing = (paths: readonly string[]): string => `resources:\n${paths.map((path) => `  - ${path}\n`).join('')}`
+
+const inFolder = (folder: string, files: Readonly<Record<string, string>>) =>
+  Object.fromEntries(Object.entries(files).map(([path, text]) => [`${folder}/${path}`, text]))
+
+const render = (repository: Repository, directory: string): string =>
+  execFileSync('kubectl', ['kustomize', repository.path(directory)], { encoding: 'utf8' })
+
+const overlays = {
+  'clusters/prod/kustomization.yaml': listing(['../../base']),
+  'clusters/staging/kustomization.yaml': listing(['../../base']),
+  '.git/HEAD': 'ref: refs/heads/main\n',
+}
+
+describeLab('a repository with kustomizations', () => {
+  useRenderTools()
+
+  test('deploys the same access and the same workloads after an import', async () => {
+    const { 'policies/silo.yaml': ofSilo, ...others } = millPolicies
+    const mill = repositoryWith({
+      ...millApps,
+      ...others,
+      'apps/silo.yaml': `${millApps['apps/silo.yaml']}---\n${ofSilo}`,
+      'policies/kustomization.yaml': listing(Object.keys(others).map((path) => path.replace('policies/', ''))),
+      'kustomization.yaml': `namespace: mill\n${listing(['policies', ...Object.keys(millApps)])}`,
+    })
+    const before = render(mill, '.')
+    expect(await mill.run('policy', 'import', '.')).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/^IMPORTED +6 p/),
+    })
+    const after = render(mill, '.')
+    expect(accessAtEachEnd({ 'after.yaml': after })).toEqual(accessAtEachEnd({ 'before.yaml': before }))
+    expect(after.match(/^kind: Deployment/gm)).toHaveLength(4)
+    expect(after).not.toContain('name: default-deny')
+    expect((await mill.run('policy', 'compile', '.', '--check')).code).toBe(0)
+  })
+
+  test('keeps the policies of a shared base byte for byte', async () => {
+    const files = { ...millApps, ...millPolicies }
+    const mill = repositoryWith({
+      ...inFolder('base', { ...files, 'kustomization.yaml': listing(Object.keys(files)) }),
+      ...overlays,
+    })
+    const tree = mill.tree()
+    expect(await mill.run('policy', 'import', './clusters/prod')).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('shares'),
+    })
+    expect(mill.tree()).toEqual(tree)
+  })
+
+  test('compiles a line of a shared base there, and prints nothing until then', async () => {
+    const closed = repositoryWith({ ...millApps, 'policies/portolan-access.txt': 'namespace mill\n' })
+    await closed.run('policy', 'compile', '.')
+    const files = closed.tree()
+    const kustomization = listing(Object.keys(files).filter((path) => path.endsWith('.yaml')))
+    const mill = repositoryWith({ ...inFolder('base', { ...files, 'kustomization.yaml': kustomization }), ...overlays })
+    expect((await mill.run('policy', 'print', './clusters/prod')).code).toBe(0)
+    const path = 'base/policies/portolan-access.txt'
+    mill.write(path, `${mill.read(path)}allow mill/hopper -> 198.51.100.0/24:443\n`)
+    const refused = await mill.run('policy', 'print', './clusters/prod')
+    expect(refused).toMatchObject({ code: 1, out: '' })
+    const [, directory] = /policy compile (\S+)/.exec(refused.err)
+    expect(await mill.run('policy', 'compile', directory)).toMatchObject({ code: 0 })
+    expect(render(mill, 'clusters/staging')).toContain('198.51.100.0/24')
+    expect((await mill.run('policy', 'print', './clusters/prod')).code).toBe(0)
+  })
+})
