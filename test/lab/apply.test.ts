@@ -173,6 +173,9 @@ describeLab('policy apply on an API server', () => {
     await writeLines()
     expect((await run('apply lines --yes')).out).toMatch(/Closes +shop\/api → shop\/db \(TCP 80\)/)
     expect(accessOf(await settle()).filter((one) => /^(?:web|api) /.test(one))).toEqual(['web api'])
+    expect((await run('block shop/web shop/api lines --context lab')).out).toMatch(
+      /portolan policy apply lines -n shop --context lab$/m,
+    )
   })
 
   test('a reverted policy that kubectl has applied gives status 1, until --adopt deletes it', async () => {

@@ -166,6 +166,10 @@ describeLab('portolan record in the shop', () => {
     await expectWantedRequestsToWork()
   })
 
+  test('policy verify is the third command, and finds the nodes enforcing', async () => {
+    expect(await mustRun('portolan policy verify --yes')).toMatch(/^OK +2 of 2 nodes blocked every denied connection/m)
+  })
+
   test('the chart takes over without an item, and the CLI finds its broker', async () => {
     const none = await run('portolan status')
     expect([none.status, none.output]).toEqual([2, expect.stringContaining('context lab has none installed')])

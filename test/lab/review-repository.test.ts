@@ -20,6 +20,7 @@ import {
   webToDb,
   write,
 } from '../support/review-repositories'
+import { runWords } from '../support/run-words'
 import { describeLab } from './describe-lab'
 import { useRenderTools } from './repository-fixtures'
 
@@ -217,6 +218,14 @@ describeLab('a chart', () => {
       'apiVersion: cilium.io/v2\nkind: CiliumNetworkPolicy\nmetadata: {name: db}\nspec: {endpointSelector: {matchLabels: {app: db}}, ingress: [{fromEndpoints: [{matchLabels: {app: web}}], toPorts: [{ports: [{port: "5432", protocol: TCP}]}]}]}\n',
     )
     expect([isLast(), await isWarned()]).toEqual([false, true])
+  })
+
+  test('is also applied with helm upgrade after policy allow', async () => {
+    await review('chart', ...allowAll)
+    const ends = ['desk/role=probe', 'desk/db:5432']
+    const { out, err } = await runWords(['policy', 'allow', ...ends, path('chart'), '--from', path('cluster.yaml')])
+    expect(out, err).toContain(`helm upgrade RELEASE ${path('chart')} -n desk`)
+    expect(out).not.toContain('policy apply')
   })
 
   test('is found from the root, also without policies', async () => {

@@ -96,14 +96,18 @@ function withEngineGaps(cluster: Cluster, { policyEngine }: Environment): Cluste
 }
 
 /**
- * Evaluates the old input with the new input's policy engine, because adding the first Cilium policy only reveals the
- * cluster's engine.
+ * Evaluates the old input with the new input's policy engine, because adding the first policy of Cilium or Calico only
+ * reveals the cluster's engine.
  */
 export function withPolicyEngineOf(
   context: Context,
   { environment: { policyEngine, ciliumVersion } }: Context,
 ): Context {
-  if (context.environment.policyEngine.source !== 'default' || policyEngine.source === 'default') return context
+  const own = context.environment.policyEngine
+  // Calico's agent alone gives the Kubernetes engine, which would leave Calico's first policy out.
+  const isOpen =
+    own.source === 'default' || (own.source !== 'option' && own.value === 'k8s' && policyEngine.value !== 'k8s')
+  if (!isOpen || policyEngine.source === 'default') return context
   return { ...context, environment: { ...context.environment, policyEngine, ciliumVersion } }
 }
 
