@@ -54,7 +54,7 @@ export const describeItem = ({ kind, title, evidence }): string => `  ${kind} ${
 
 function failingItems(review) {
   const started = (review.namespaces ?? []).filter(({ status }) => status !== 'not-started')
-  return started.flatMap(({ items }) => items).filter(({ kind, newTraffic }) => kind !== 'fragile' || newTraffic)
+  return started.flatMap(({ items }) => items).filter(({ kind }) => kind !== 'fragile')
 }
 
 /** Nothing in this record is unwanted, so every item is allowed. */

@@ -131,9 +131,4 @@ describe('autopath', () => {
     expect((await run(`explain store/till https://${setting.host ?? 'mail.example.net'}`)).text).toMatch(/^OK /)
     expect((await run('check')).code).toBe(0)
   })
-
-  test('the review warns before it writes a rule for the name', async () => {
-    const { text } = await commandsWith({ policies: [] })('policy review @policies -n store --flows @flows.jsonl')
-    expect(text).toMatch(/CoreDNS has autopath, .* store\/till → mail\.example\.net/)
-  })
 })

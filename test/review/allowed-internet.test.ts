@@ -15,13 +15,14 @@ async function allowing(text = pattern, ...options: string[]) {
   return { ...cluster, edit }
 }
 
+/** The line lacks the exception, so each review also has the item `files-conflict`. */
 describe('an exception that is added to the rule by hand', () => {
   test.each(['45.9.9.9/32', '91.7.7.0/24', '52.0.0.0/8', '198.51.100.0/23'])(
     'cuts the pattern at %s',
     async (range) => {
       const { edit, review } = await allowing()
       edit(file, 'except: [', `except: [${range}, `)
-      expect((await review()).codes).toEqual(['pattern-denied'])
+      expect((await review()).codes).toEqual(['pattern-denied', 'files-conflict'])
       expect((await review('--allow', pattern)).codes).not.toContain('pattern-denied')
     },
   )
@@ -30,11 +31,11 @@ describe('an exception that is added to the rule by hand', () => {
     ['reserved', '127.0.0.0/8, 192.88.99.0/24, 203.0.113.0/24, 240.0.0.0/4, 168.63.129.16/32', ''],
     ['denied', '45.9.9.9/32', denial],
     ['forbidden by a guarantee', '91.7.7.0/24', 'deny shop/* -> 91.7.7.0/24\n'],
-  ])('needs no decision if it is %s', async (_, ranges, line) => {
+  ])('does not cut the pattern if it is %s', async (_, ranges, line) => {
     const { edit, review } = await allowing()
     edit(file, 'except: [', `except: [${ranges}, `)
     edit(decisions, /$/, line)
-    expect(await review()).toMatchObject({ code: 0, codes: line === '' ? [] : ['decisions-uncopied'] })
+    expect((await review()).codes).toEqual([...(line === '' ? [] : ['decisions-uncopied']), 'files-conflict'])
   })
 
   test('is not overridden by a suggestion, and the named guarantee keeps it', async () => {
@@ -43,7 +44,7 @@ describe('an exception that is added to the rule by hand', () => {
     const [repair] = (await review()).items[0].choices
     expect(repair).toMatchObject({ risks: [{ kind: 'overrides-exception', range: '91.7.7.0/24' }] })
     expect(repair.isSuggested).toBeFalsy()
-    expect(await review('--never', repair.risks[0].guarantee)).toMatchObject({ code: 0, codes: [] })
+    expect(await review('--never', repair.risks[0].guarantee)).toMatchObject({ codes: ['files-conflict'] })
     expect(await evaluate('shop/api', '91.7.7.7:443')).toBe(1)
   })
 
@@ -51,13 +52,13 @@ describe('an exception that is added to the rule by hand', () => {
     const { edit, review } = await allowing()
     edit('cluster.yaml', '192.168.7.1', '65.21.0.7')
     edit(file, 'except: [', 'except: [65.21.0.7/32, 95.216.0.3/32, ')
-    expect(await review()).toMatchObject({ code: 0, codes: [] })
+    expect((await review()).codes).toEqual(['files-conflict'])
   })
 
   test('does not hide that another one was removed', async () => {
     const { edit, review } = await allowing()
     edit(file, '169.254.0.0/16', '203.0.113.0/24')
-    expect((await review()).codes).toEqual(['rule-open'])
+    expect((await review()).codes).toEqual(['rule-open', 'files-conflict'])
   })
 })
 

@@ -31,7 +31,7 @@ test('it replaces the rules that it covers, and a suspicious connection that it 
   const cluster = await closed({ ...shop, calls: [...shop.calls, ['shop/web', 'shop/stock', 22, [8]]] })
   const { code, items } = await cluster.review('--allow', 'shop/* -> shop/*:*')
   expect([code, items.map((one) => `${one.code} ${one.title}`)]).toEqual([
-    0,
+    1,
     ['connection-undecided shop/web → shop/stock:22'],
   ])
   expect(policyText(cluster)).not.toContain('shop/web → shop/api')

@@ -12,6 +12,7 @@ import {
   recordings,
   releasedReviews,
   withoutCopiedLine,
+  withoutUnsparedPatterns,
 } from '../support/converted-meaning'
 import { recordShop } from '../support/made-up-shop'
 import { deletePolicies, parseTree } from '../support/policy-tree'
@@ -89,7 +90,7 @@ describe.each([...meshes, ...overlays])('%s', (name, world) => {
 
   test('keeps its policies, ids and waits when a review converts it', async () => {
     const { review, compile, policies, ids, formats } = open()
-    const before = [policies(), ids(), meaningOf(await review())]
+    const before = [withoutUnsparedPatterns(policies()), ids(), meaningOf(await review())]
     const after = meaningOf(await review('--never', newGuarantee))
     expect(formats()).toContain('format 3')
     expect([withoutCopiedLine(policies(), `deny ${newGuarantee}`), ids(), after]).toEqual(before)
@@ -100,7 +101,7 @@ describe.each([...meshes, ...overlays])('%s', (name, world) => {
     const { compile, policies, path, write } = open()
     // A kustomization lists its files in the order in which they were written.
     const state = () => {
-      const { 'kustomization.yaml': [kustomization] = [], ...own } = policies()
+      const { 'kustomization.yaml': [kustomization] = [], ...own } = withoutUnsparedPatterns(policies())
       return { own, listed: kustomization?.resources.toSorted() }
     }
     const before = state()

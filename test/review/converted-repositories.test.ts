@@ -11,6 +11,7 @@ import {
   recordings,
   releasedReviews,
   withoutCopiedLine,
+  withoutUnsparedPatterns,
 } from '../support/converted-meaning'
 import { decisionsCase, ids } from '../support/decisions-cases'
 import { copyOfCase } from '../support/review-copy'
@@ -92,7 +93,7 @@ describe.each(['sets', 'enforced'])('the first write in %s', (name) => {
     const [meaning, before] = [meaningOf(await review()), policies()]
     const after = meaningOf(await review('--never', newGuarantee))
     expect(access()).toMatch(/^format 3$/m)
-    expect(withoutCopiedLine(policies(), `deny ${newGuarantee}`)).toEqual(before)
+    expect(withoutCopiedLine(policies(), `deny ${newGuarantee}`)).toEqual(withoutUnsparedPatterns(before))
     expect(after).toEqual(meaning)
     expect(await compile('--check')).toMatchObject({ code: 0, err: '' })
   })
@@ -133,7 +134,7 @@ describe('a repository with an added rule and a deleted rule', () => {
     const [meaning, before] = [meaningOf(await review()), policies()]
     const after = meaningOf(await review('--never', newGuarantee))
     expect(access()).toMatch(/^format 3$/m)
-    expect(withoutCopiedLine(policies(), `deny ${newGuarantee}`)).toEqual(before)
+    expect(withoutCopiedLine(policies(), `deny ${newGuarantee}`)).toEqual(withoutUnsparedPatterns(before))
     expect(after).toEqual(meaning)
 
     // Only the client's rule was deleted, so the two ends disagree until a person decides.

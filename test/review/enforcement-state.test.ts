@@ -70,7 +70,8 @@ test.each([
   const { code, guarantee, warnings } = await closedCluster(plugin).review(
     ...withFiles('guardrail.yaml', 'hotfix.yaml'),
   )
-  expect([guarantee.state, code]).toEqual([state, state === 'refuted' ? 1 : 0])
+  // No file has the hotfix, so it fails the review either way.
+  expect([guarantee.state, code]).toEqual([state, 1])
   expect(warnings.includes('ClusterNetworkPolicy is not enforced')).toBe(state === 'refuted')
 })
 

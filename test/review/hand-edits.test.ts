@@ -375,7 +375,7 @@ test('a label that changes in one file is a conflict, until the file of the othe
   })
   shop.edit(ofShop, relabel)
   expect((await shop.compile()).code).toBe(0)
-  expect((await shop.compile('--from', './cluster.yaml')).out).toMatch(/Warning.*app=gateway/s)
+  expect((await shop.compile('--from', './cluster.yaml')).out).toMatch(/^NOT READY.*app=gateway/s)
 })
 
 describe('beside a group and a handwritten rule at the other end', () => {

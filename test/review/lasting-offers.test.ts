@@ -117,15 +117,15 @@ describe('an unused rule', () => {
   })
 })
 
-test('a month later, an upload behind the internet and a silent rule are listed, and the review passes', async () => {
+test('a month later, an upload behind the internet fails the review, and a silent rule is listed', async () => {
   const { review } = copyOfCase('later', 'test/review-files/months')
   expect(
     await review('./policies/shop -n shop --from ./cluster.yaml --flows ./flows.jsonl.gz --remove gone'),
   ).toMatchObject({
-    code: 0,
+    code: 1,
     items: [
-      { code: 'rule-unused', title: 'shop/api → shop/recs:8080' },
       { code: 'connection-undecided', title: 'shop/api → drop.example.net:443' },
+      { code: 'rule-unused', title: 'shop/api → shop/recs:8080' },
     ],
   })
 })

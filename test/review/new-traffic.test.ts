@@ -22,11 +22,11 @@ describe('a new call through a rule for the whole namespace', () => {
     return library
   }
 
-  test('comes first, with its bytes and its rule, and changes no default status', async () => {
+  test('comes first, with its bytes and its rule, and fails the review', async () => {
     const { code, out } = await (await withQuickFix()).review('applied.yaml', 'theft.jsonl')
 
-    expect(code).toBe(0)
-    expect(out).toMatch(/^READY +1 new connection, with 4 GB\./)
+    expect(code).toBe(1)
+    expect(out).toMatch(/^NOT READY +1 new connection, with 4 GB\./)
     expect(firstTenLines(out)).toContain(`${theft.id}  ${theft.title}, 4 GB`)
     expect(firstTenLines(out)).toContain('quick-fix.yaml:9,14')
     expect(inOneLine(out)).not.toMatch(/nothing is left to decide/i)
@@ -122,12 +122,12 @@ describe('an upload to a new server behind a rule for the internet', () => {
     expect([review.code, newTitles(review)]).toEqual([0, []])
   })
 
-  test('keeps the released values of its JSON', async () => {
+  test('is an open item in JSON, with the id and the section of earlier releases', async () => {
     const { items } = await (await closedLibrary()).json('upload.jsonl')
 
     expect(items.find(({ id }) => id === 'fef95b95')).toMatchObject({
       code: 'connection-undecided',
-      kind: 'fragile',
+      kind: 'open',
       section: 'wide',
       newTraffic: { bytes: 4e9, rules: [{ policy: 'NetworkPolicy library/notify-deployment' }] },
     })

@@ -2,6 +2,9 @@
 
 import { rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { createContext } from '#diagnosis/context/context'
+import { parseCluster } from '#objects/manifests/parse-cluster'
+import { reviewApplied } from '#query/applied/review-applied'
 import { closedSource, ofPay, ofShop, sourceSketch } from '../support/closed-source'
 import { statedCluster } from '../support/stated-cluster'
 
@@ -19,7 +22,11 @@ const webToDb = `{podSelector: {}, ingress: [{from: [${pods('app: web')}]}], egr
 const print = (shop: Source, ...words: string[]) => shop.run('policy', 'print', './policies', ...words)
 
 async function statusesOf(shop: Source): Promise<Record<string, number>> {
-  return { check: (await shop.compile('--check')).code, print: (await print(shop)).code }
+  const statuses = { check: (await shop.compile('--check')).code, print: (await print(shop)).code }
+  expect((await shop.review()).code).toBe(statuses.check)
+  // A change has further reasons to fail.
+  if (statuses.check !== 0) expect((await shop.review('--base', './base')).code).toBe(statuses.check)
+  return statuses
 }
 
 describe('a rule without its line', () => {
@@ -79,6 +86,7 @@ describe('a handwritten rule', () => {
     const { items } = await shop.review()
     await shop.review('--allow', items.find(({ code }) => code === 'rule-open').id)
     expect(await statusesOf(shop)).toEqual({ check: 0, print: 0 })
+    shop.copyPolicies('base')
     shop.deleteLine(ofShop, 'allow everyone')
     expect(await statusesOf(shop)).toEqual({ check: 1, print: 1 })
     rmSync(shop.path('policies/shop/ours.yaml'))
@@ -107,6 +115,102 @@ describe('a file that cannot mean what it says', () => {
     shop.write(home, 'format 3\n')
     expect((await shop.compile()).code).toBe(0)
   })
+})
+
+describe('the review claims the whole directory', () => {
+  test('also a namespace that has no workload yet', async () => {
+    const shop = await closedSource()
+    shop.write(
+      'policies/yard/portolan-access.txt',
+      `${/^format.*\nplatform.*\n/m.exec(shop.read(ofShop))}namespace yard\n`,
+    )
+    expect(await statusesOf(shop)).toEqual({ check: 1, print: 1 })
+    await shop.compile()
+    expect(await statusesOf(shop)).toEqual({ check: 0, print: 0 })
+  })
+
+  test('and a change without a record fails for a new open rule, as the review does', async () => {
+    const shop = await closedSource()
+    writePolicy(shop, 'shop', '{podSelector: {matchLabels: {app: db}}, ingress: [{ports: [{port: 5432}]}]}')
+    const review = (...words: string[]) =>
+      shop.run('policy', 'review', './policies', '-A', '--from', './cluster.yaml', ...words)
+    expect([(await review()).code, (await review('--base', './base')).code]).toEqual([1, 1])
+  })
+})
+
+describe('the copy of the decisions', () => {
+  const carrier = 'policies/shop/zz-shop.default-deny-ingress.networkpolicy.yaml'
+
+  test('stays current when a branch that allows a call is merged with one that blocks another', async () => {
+    const shop = await closedSource()
+    await shop.block('shop/api', '203.0.113.7')
+    const before = shop.read(carrier)
+    expect((await shop.allow('shop/web', 'shop/db:5432')).code).toBe(0)
+    expect(shop.read(carrier)).toBe(before)
+    // 0.13.0 has copied every allowed pattern.
+    shop.edit(carrier, (text) => text.replace(/^( +)deny /m, '$1allow shop/web -> shop/db:5432\n$&'))
+    expect((await shop.compile('--check')).code).toBe(0)
+  })
+
+  test('is not written into a base that another cluster reads', async () => {
+    const shop = await closedSource(sourceSketch, '--never', 'pay/* -> shop/*')
+    const resources = Object.keys(shop.specs()).map((name) => name.replace('policies/', ''))
+    shop.write('policies/kustomization.yaml', `resources: [${resources}]\n`)
+    for (const name of ['prod', 'staging']) shop.write(`${name}/kustomization.yaml`, 'resources: [../policies]\n')
+    const before = shop.files()
+    const policy = (...words: string[]) => shop.run('policy', ...words, './prod')
+    expect((await policy('allow', 'shop/web', 'shop/db:5432')).code).toBe(0)
+    const blocked = await policy('block', 'shop/api', '203.0.113.7')
+    expect([blocked.code, blocked.out]).toEqual([0, expect.stringContaining('Another cluster shares')])
+    expect(shop.files()).toEqual(before)
+  })
+
+  test('has an allowed pattern that a denial spares', async () => {
+    const shop = await closedSource()
+    await shop.block('shop/*', 'shop/db')
+    await shop.allow('shop/web', 'shop/db:5432')
+    expect(shop.read(carrier)).toContain('allow shop/web -> shop/db:5432')
+  })
+
+  test('raises an alert once an accepted rule admits more of a denial', async () => {
+    const shop = await closedSource()
+    await shop.block('shop/web', 'shop/db')
+    const ruleFor = (ports: string): string => webToDb.replaceAll(/\]\}\]/g, `], ports: [${ports}]}]`)
+    writePolicy(shop, 'shop', ruleFor('{port: 5432}'))
+    const { items } = await shop.review()
+    await shop.review(...items.flatMap(({ code, id }) => (code === 'connection-admitted' ? ['--allow', id] : [])))
+    const applied = (await print(shop)).out
+    const alertsOf = (policies: string) => {
+      const context = createContext({ cluster: parseCluster(shop.read('cluster.yaml') + policies).value })
+      return reviewApplied(context, [], Date.now() * 1000).forbiddenAccess.map(({ decision }) => decision)
+    }
+    expect(alertsOf(applied)).toEqual([])
+    const widened = applied.replace(/name: ours\n.*?(?=^---)/ms, (text) =>
+      text.replaceAll(/^( *)- port: 5432\n/gm, '$&$1- port: 22\n'),
+    )
+    expect(alertsOf(widened)).toEqual([expect.stringContaining('shop/web → shop/db')])
+  })
+})
+
+test('a review without objects says that policies have blocked calls, and nothing about the access now', async () => {
+  const shop = statedCluster(sourceSketch)
+  const source = { namespace: 'ci', labels: ['k8s:app=builder'], pod_name: 'build-k7x2m' }
+  const flow = {
+    time: '2026-12-01T10:01:00Z',
+    verdict: 'DROPPED',
+    drop_reason_desc: 'POLICY_DENIED',
+    IP: { source: '10.42.1.41', destination: '198.51.100.10' },
+    l4: { TCP: { source_port: 40001, destination_port: 443, flags: { SYN: true } } },
+    source,
+    destination: { identity: 2, labels: ['reserved:world'] },
+    Type: 'L3_L4',
+    traffic_direction: 'EGRESS',
+    is_reply: false,
+  }
+  shop.write('drops.jsonl', `${JSON.stringify({ flow })}\n`)
+  const { out } = await shop.run('policy', 'review', './policies', '-A', '--flows', './drops.jsonl')
+  expect(out).toMatch(/^OPEN +Policies have blocked 1 recorded connection\..*198\.51\.100\.10:443/s)
+  expect(out).not.toMatch(/\bnow\b|enforced/)
 })
 
 describe('a typed line is neither ignored nor widened', () => {
@@ -161,7 +265,92 @@ describe('a typed line is neither ignored nor widened', () => {
   })
 })
 
+describe('a namespace whose first review is not READY', () => {
+  const acceptUnseen = (shop: Pick<Source, 'review'>, { items }) =>
+    shop.review(...items.flatMap(({ kind, id }) => (kind === 'unseen' ? ['--allow', id] : [])))
+
+  async function unfinished() {
+    const shop = statedCluster(sourceSketch)
+    await acceptUnseen(shop, await shop.review('--start', 'pay', '--allow', 'usual'))
+    shop.copyPolicies('base')
+    const { items } = await shop.review('--start', 'shop')
+    const { id } = items.find(({ title }) => title === 'shop/api → shop/db:5432')
+    expect((await shop.review('--start', 'shop', '--allow', id)).code).toBe(1)
+    return { ...shop, printed: (...words: string[]) => shop.run('policy', 'print', './policies', ...words) }
+  }
+
+  test('is left out of policy print and policy apply, and fails its pull request', async () => {
+    const shop = await unfinished()
+    const { code, out, err } = await shop.printed()
+    expect([code, out.includes('namespace: shop'), err]).toEqual([0, false, expect.stringContaining('shop are left')])
+    expect(await shop.printed('-n', 'shop')).toMatchObject({ code: 1, out: '' })
+    const applied = await shop.run(
+      'policy',
+      'apply',
+      './policies',
+      '-n',
+      'shop',
+      '--from',
+      './cluster.yaml',
+      '--dry-run',
+    )
+    expect(applied).toMatchObject({ code: 2, err: expect.stringContaining('left out') })
+    expect((await shop.review('--base', './base')).items.map(({ title }) => title)).toContain(
+      'the review of shop is unfinished',
+    )
+  })
+
+  test('is printed beside its trial', async () => {
+    const shop = await unfinished()
+    const trial = await shop.printed('--trial', '7d', '--from', './cluster.yaml')
+    expect(trial.code).toBe(0)
+    shop.write('trial.yaml', trial.out)
+    expect((await shop.printed('--from', './cluster.yaml', '--from', './trial.yaml')).out).toContain('namespace: shop')
+  })
+
+  test('is applied without a flag once the cluster enforces it, and keeps a trial that --end-trial would end', async () => {
+    const shop = await unfinished()
+    const trial = (await shop.printed('--trial', '7d', '--from', './cluster.yaml')).out
+    shop.write('trial.yaml', trial)
+    shop.write('applied.yaml', (await shop.printed('--from', './cluster.yaml', '--from', './trial.yaml')).out)
+    const apply = (...words: string[]) =>
+      shop.run('policy', 'apply', './policies', '--dry-run', '--from', './cluster.yaml', ...words)
+    expect((await apply('--from', './applied.yaml')).err).not.toContain('left out')
+    const ending = await apply('--from', './applied.yaml', '--from', './trial.yaml', '--end-trial', '-o', 'json')
+    expect([ending.err, ending.out]).toEqual([
+      expect.stringContaining('shop are left out'),
+      expect.not.stringMatching(/NetworkPolicy shop\/zz/),
+    ])
+  })
+
+  test('loses its mark in the first READY review, which decides nothing', async () => {
+    const shop = await unfinished()
+    await acceptUnseen(shop, await shop.review())
+    for (const [client, server, port] of sourceSketch.calls)
+      await shop.run('policy', 'allow', client, `${server}:${port}`, './policies', '--from', './cluster.yaml')
+    expect(shop.read(ofShop)).toContain('review=unfinished')
+    expect((await shop.review()).code).toBe(0)
+    expect([shop.read(ofShop).includes('unfinished'), (await shop.printed()).err]).toEqual([false, ''])
+  })
+})
+
 describe('a review fails without a flag', () => {
+  const guest = (marks: string): string => `apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: guest, namespace: shop, annotations: {${marks}}}
+spec: {podSelector: {matchLabels: {app: db}}, ingress: [{from: [${pods('app: mail')}], ports: [{port: 5432}]}]}
+`
+
+  test.each([
+    ['that nothing owns', '', ['applied-policy-open']],
+    ['unless a release owns it', 'meta.helm.sh/release-name: db', []],
+  ])('for an applied policy that opens more than the files, %s', async (_title, marks, codes) => {
+    const shop = await closedSource()
+    shop.write('applied.yaml', `${(await print(shop)).out}---\n${guest(marks)}`)
+    const { code, items } = await shop.review('--from', './applied.yaml')
+    expect([code, items.flatMap((item) => (item.kind === 'open' ? item.code : []))]).toEqual([codes.length, codes])
+  })
+
   test.each([
     ['that ran beside the pods of the cluster', '2026-11-02', true],
     ['unless they are older than those pods', '2026-12-01', false],

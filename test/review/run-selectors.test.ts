@@ -70,7 +70,10 @@ describe('the rule for one task', () => {
       write(file, read(file).replaceAll('task: load}', "task: load, attempt: '1'}"))
     const retry = { ...labelsOfTask('sales', 'load'), ...later }
     const { items } = await review('--allow', 'usual')
-    expect(items.map(({ facts }) => facts[0].labels)).toEqual([[{ key: 'attempt', workload: 'sales-load' }]])
+    expect(items.map(({ facts }) => facts[0])).toMatchObject([
+      { labels: [{ key: 'attempt', workload: 'sales-load' }] },
+      { kind: 'files-conflict' },
+    ])
     expect(await admits(retry)).toBe(false)
     await review('--allow', items[0].id)
     expect(await admits(retry)).toBe(true)

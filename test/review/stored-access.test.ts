@@ -79,7 +79,10 @@ describe('a rule that a person widens', () => {
     const { review, edit, read } = await closedShop()
     edit(ofDb, widen)
     const { code, items } = await review()
-    expect([code, items.map(({ title }) => title)]).toEqual([0, ['*/app=api -> shop/app=db on 5432']])
+    expect([code, items.map(({ title }) => title)]).toEqual([
+      1,
+      ['*/app=api -> shop/app=db on 5432', 'the files of shop contradict each other'],
+    ])
     expect((await review('--allow', items[0].id)).items).toEqual([])
     expect(read(access)).toMatch(/ \*\/app=api -> shop\/db:5432 .*by=adopted/)
     expect((await review('--allow', 'shop/mail -> shop/db:5432')).items).toEqual([])

@@ -128,8 +128,8 @@ describe('a change', () => {
     expect(await compare('-n', 'pay')).toMatchObject({ code: 2, err: expect.stringContaining('the namespace pay') })
   })
 
-  test('that deletes a rule from a record is unknown, although the repository lacks its client', async () => {
-    const { close, write, copyPolicies, path, run } = statedCluster({
+  test('that deletes a rule from a record needs a record, although the repository lacks its client', async () => {
+    const { close, read, write, copyPolicies, path, run } = statedCluster({
       workloads: ['shop/web', 'shop/db'],
       calls: [['shop/web', 'shop/db', 8080]],
     })
@@ -138,9 +138,12 @@ describe('a change', () => {
     copyPolicies('base')
     for (const file of readdirSync(path('policies/shop')))
       if (file.includes('web')) rmSync(path(`policies/shop/${file}`))
-    expect(await run('policy', 'review', './policies', '--base', './base')).toMatchObject(
-      ending(3, 'written from a record'),
-    )
+    const compare = () => run('policy', 'review', './policies', '--base', './base')
+    expect(await compare()).toMatchObject(ending(1, 'do not follow its lines'))
+    const access = 'policies/shop/portolan-access.txt'
+    write(access, read(access).replace(/^allow shop\/web.*\n/m, ''))
+    await run('policy', 'compile', './policies')
+    expect(await compare()).toMatchObject(ending(3, 'written from a record'))
   })
 })
 

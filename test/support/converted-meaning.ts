@@ -40,3 +40,11 @@ export function withoutCopiedLine(policies: object, line: string): object {
     key === annotation ? value.replace(`${line}\n`, '') : value,
   )
 }
+
+/** The copies of 0.12.0 have these patterns, which no denial spares. A copy that is written again leaves them out. */
+export function withoutUnsparedPatterns<Policies extends object>(policies: Policies): Policies {
+  const unspared = /^allow shop\/(?:scraper -> shop\/web:8080|\w+ -> 10\.50\.0\.0\/24:443)\n/gm
+  return JSON.parse(JSON.stringify(policies), (key, value) =>
+    key === annotation ? value.replace(unspared, '') : value,
+  )
+}

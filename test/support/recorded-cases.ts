@@ -45,7 +45,7 @@ export function openRecording(name: string, namespace: string) {
     /** Allows every item by its id. */
     async allowEach() {
       const { blocking } = await review()
-      return review(...blocking.flatMap(({ id }) => ['--allow', id]))
+      return review(...blocking.flatMap(({ id, choices }) => (choices.length === 0 ? [] : ['--allow', id])))
     },
     /** The exit status of `policy eval` under the reviewed files. */
     evaluate: async (...ends: string[]): Promise<number> =>

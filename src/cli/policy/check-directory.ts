@@ -2,13 +2,17 @@
 
 import { shellCommand } from '#base/shell-command'
 import { escapeControlCharacters } from '#base/text'
+import type { Context } from '#diagnosis/context/context'
 import { checkFiles } from '#policies/check/check-files'
 import type { FilesClaim, FilesVerdict } from '#policies/check/verdict'
 import type { KnownObjects } from '#policies/source/lines-setting'
+import { storeOf } from '#policies/store/workspace'
 import { wordConflict, wordDoubt } from '#policies/words/conflict-words'
+import { findManifests } from '#sources/policies/find-manifests'
 import type { EntryDirectory } from '#sources/policies/open-entry-directory'
 import type { ContextFlags } from '../input/read-context'
 import type { Io } from '../io'
+import { namesObjects } from './names-objects'
 
 export type CheckedDirectory = {
   readonly entry: EntryDirectory
@@ -21,19 +25,30 @@ export type CheckedDirectory = {
 
 /**
  * Returns false after it has printed the conflicts. A doubt is only a note.
- * It reads the objects of `flags`, or else the manifests, only if the files alone do not pass.
+ * The objects are those of `readCluster`, or else those that `policy compile` reads with the same flags.
  */
-export async function passesCheck(io: Io, checked: CheckedDirectory, flags: ContextFlags): Promise<boolean> {
+export async function passesCheck(
+  io: Io,
+  checked: CheckedDirectory,
+  flags: ContextFlags,
+  readCluster?: () => Promise<Context>,
+): Promise<boolean> {
   const { entry, directory, namespaces } = checked
   const workspace = new Map(entry.namespaces.map((name) => [name, entry.store.filesOf(name)]))
   const claim: FilesClaim = { kind: 'directory', namespaces: namespaces.length === 0 ? undefined : namespaces }
-  const readObjects = async (): Promise<KnownObjects> =>
-    (await import('./read-known-objects')).readKnownObjects(io, directory, flags, false)
+  const manifests = findManifests(entry.store.repository)
+  const readObjects = async (): Promise<KnownObjects> => {
+    const { knownObjectsIn, readKnownObjects } = await import('./read-known-objects')
+    return readCluster === undefined
+      ? readKnownObjects(io, { directory, manifests }, flags, false)
+      : knownObjectsIn(await readCluster())
+  }
   const ofFiles = checkFiles(workspace, claim)
-  const verdict =
-    ofFiles.status === 'ready' || needsCompiling(ofFiles)
-      ? ofFiles
-      : checkFiles(workspace, claim, (await readObjects())(workspace))
+  const hasObjects = readCluster !== undefined || manifests !== undefined || namesObjects(flags)
+  // Objects can only contradict lines and guarantees, so a directory of handwritten policies needs none.
+  const hasClaims = [...storeOf(workspace).values()].some(({ file }) => (file.access ?? file.text) !== undefined)
+  const isSettled = needsCompiling(ofFiles) || (ofFiles.status === 'ready' && !(hasObjects && hasClaims))
+  const verdict = isSettled ? ofFiles : checkFiles(workspace, claim, (await readObjects())(workspace))
   const lines =
     verdict.status === 'not-ready'
       ? wordRefusal(verdict, checked)

@@ -21,6 +21,7 @@ import { reviewFinding } from '#policies/findings/review-findings'
 import type { Choices } from '#policies/plans/choose-items'
 import type { ReviewOptions } from '#policies/review/close-namespaces'
 import { objectNotes } from '#policies/review/review-notes'
+import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import { wordLeftOver } from '#policies/words/account-words'
 import { accountForChange, type ChangedFiles, readChangedFiles } from '#sources/policies/account/account-for-change'
 import { operatorResourcesOf } from '#sources/policies/account/operator-resources'
@@ -85,7 +86,8 @@ export async function judgeChange(
   const namesIn = ({ workloads, pods }: Directory): readonly string[] => {
     const running = [...workloads, ...pods].flatMap((one) => one.namespace || [])
     const written = stores.flatMap(({ repository }) => namespacesOfRepository(repository))
-    const all = [...new Set([...running, ...written])].sort()
+    const typed = namespace === undefined ? namespacesWithLines(head, written[0] ?? running[0]) : []
+    const all = [...new Set([...running, ...written, ...typed])].sort()
     if (namespace === undefined) return all
     return all.includes(namespace) ? [namespace] : []
   }
@@ -239,4 +241,9 @@ function filesOf({ candidateOf, repository }: PolicyStore, candidate: number): S
     operatorResources: isOwnCluster ? operatorResourcesOf(repository) : [],
     allUnread: listAllUnread(repository),
   }
+}
+
+/** A namespace that a person has just typed has neither a policy nor a workload yet. Only its line names it. */
+function namespacesWithLines({ filesOf }: StorePair[1], known = 'default'): readonly string[] {
+  return ownFilesOf(filesOf(known).store).flatMap((file) => parseAccessOf(file).namespaces)
 }

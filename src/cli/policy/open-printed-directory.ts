@@ -15,6 +15,8 @@ import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input
 import type { LoadedObjects } from '../input/read-inputs-objects'
 import type { Io } from '../io'
 import { passesCheck } from './check-directory'
+import { leaveOutUnfinished, unfinishedIn } from './leave-out-unfinished'
+import { namesObjects } from './names-objects'
 
 export type DirectoryFlags = Omit<ContextFlags, 'namespace'> & { readonly namespace?: readonly string[] }
 
@@ -51,8 +53,20 @@ export function isConsistent(
   { entry, directory, wanted }: OpenedDirectory,
   { namespace: _namespace, ...flags }: DirectoryFlags,
   refusal: string,
+  readCluster?: () => Promise<Context>,
 ): Promise<boolean> {
-  return passesCheck(io, { entry, directory, namespaces: wanted, refusal }, flags)
+  return passesCheck(io, { entry, directory, namespaces: wanted, refusal }, flags, readCluster)
+}
+
+/** It reads a cluster only if the flags name one. Returns undefined if no namespace remains. */
+export async function withoutUnfinished(
+  io: Io,
+  opened: OpenedDirectory,
+  flags: DirectoryFlags,
+): Promise<OpenedDirectory | undefined> {
+  const marked = unfinishedIn(opened)
+  const cluster = marked.length > 0 && namesObjects(flags) ? await readAppliedPolicies(io, flags, marked) : undefined
+  return leaveOutUnfinished(io, opened, cluster && { applied: cluster.applied, endsTrial: false })
 }
 
 export type ClusterPolicyObjects = {

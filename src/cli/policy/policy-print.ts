@@ -52,11 +52,12 @@ export function addPolicyPrint(policy: Command, { io, end }: CommandContext): vo
 
 async function runPrint(io: Io, directory: string, flags: PrintFlags): Promise<ExitCode> {
   // Import lazily, because the help needs none of them.
-  const [{ openPrintedDirectory, isConsistent, rejectEmpty }, { orderForApply }, kubectl] = await Promise.all([
-    import('./open-printed-directory'),
-    import('#policies/apply/policy-order'),
-    import('#policies/apply/kubectl-form'),
-  ])
+  const [{ openPrintedDirectory, isConsistent, rejectEmpty, withoutUnfinished }, { orderForApply }, kubectl] =
+    await Promise.all([
+      import('./open-printed-directory'),
+      import('#policies/apply/policy-order'),
+      import('#policies/apply/kubectl-form'),
+    ])
   const { first, trial } = flags
   const opened = await openPrintedDirectory(io, directory, flags)
   rejectEmpty(opened)
@@ -64,7 +65,9 @@ async function runPrint(io: Io, directory: string, flags: PrintFlags): Promise<E
   if (trial !== undefined)
     return (await import('./print-first-trial')).printFirstTrial(io, opened, flags, { periodMs: trial, output: 'text' })
 
-  const { others, denies } = orderForApply(opened.policies)
+  const finished = await withoutUnfinished(io, opened, flags)
+  if (finished === undefined) return 1
+  const { others, denies } = orderForApply(finished.policies)
   // kubectl fails on an empty stream, which would stop the next step.
   if (first && others.length === 0) io.err('note: there are only default denies, so --first prints them\n')
   const printed = (first && others.length > 0 ? others : [...others, ...denies]).flatMap((policy) => {

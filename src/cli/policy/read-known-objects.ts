@@ -3,7 +3,7 @@
 import { Failure } from '#base/failure'
 import { escapeControlCharacters } from '#base/text'
 import type { LoadedObjects } from '#cli/input/read-inputs-objects'
-import { selectsLiveCluster } from '#cli/input/read-inputs-objects'
+import type { Context } from '#diagnosis/context/context'
 import { QueryError } from '#diagnosis/context/query-error'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { createAssessor } from '#policies/assessment/assess-cluster'
@@ -14,12 +14,16 @@ import { findRoot } from '#sources/policies/find-root'
 import { relative } from '#system/paths'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
 import type { Io } from '../io'
+import { namesObjects } from './names-objects'
 import { readOwnObjects } from './read-own-objects'
+
+/** `manifests` is the result of `findManifests`. */
+export type ObjectPlaces = { readonly directory: string; readonly manifests: string | undefined }
 
 /** Only a command that cannot succeed without objects tries the current context of the kubeconfig. */
 export async function readKnownObjects(
   io: Io,
-  directory: string,
+  { directory, manifests }: ObjectPlaces,
   flags: ContextFlags,
   isRequired: boolean,
 ): Promise<KnownObjects> {
@@ -33,10 +37,9 @@ export async function readKnownObjects(
       )
     return objects
   }
-  const objects =
-    flags.from !== undefined || selectsLiveCluster(flags)
-      ? await readNamed()
-      : ((await readManifests(directory, flags)) ?? (isRequired ? await readCluster() : undefined))
+  const objects = namesObjects(flags)
+    ? await readNamed()
+    : ((await readManifests(manifests ?? directory, flags)) ?? (isRequired ? await readCluster() : undefined))
   return knownObjectsAmong(io, flags, objects)
 }
 
@@ -49,7 +52,10 @@ export async function knownObjectsAmong(
   for (const { code, severity, origin, message } of objects?.findings ?? [])
     if (code === 'source.unreadable-file' && severity !== 'info')
       io.err(`warning: ${escapeControlCharacters(`${origin?.file}: ${message}`)}\n`)
-  const context = await buildQueryContext(io, flags, { objects })
+  return knownObjectsIn(await buildQueryContext(io, flags, { objects }))
+}
+
+export function knownObjectsIn(context: Context): KnownObjects {
   const collection = collectEvidence(
     context,
     { isUnrecorded: true, clock: Date.now() * 1000 },

@@ -3,7 +3,7 @@
 import { printLabeledField } from '#base/terminal'
 import { withoutEqual } from '#base/without-equal'
 import { editedSince } from '#policies/reconcile/edited-since'
-import { isAboutNewTraffic, itemsOf, type Question, usualId } from '#policies/review/questions/question'
+import { itemsOf, type Question, usualId } from '#policies/review/questions/question'
 import { questionOfItem, withoutItems } from '#policies/review/questions/split-question'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { summarizeReview } from '#policies/review/summarize-review'
@@ -95,7 +95,7 @@ export async function reviewInteractively(
 
 function openQuestions(review: ClusterReview, asksOptional: boolean, seen: ReadonlySet<string>): readonly Question[] {
   return summarizeReview(review)
-    .questions.filter((question) => asksOptional || question.topic !== 'optional' || isAboutNewTraffic(question))
+    .questions.filter((question) => asksOptional || question.topic !== 'optional')
     .flatMap((question) => {
       // One word takes all usual items, so their question is asked whole or not at all.
       if (question.topic === 'usual') return itemsOf(question).every(({ id }) => seen.has(id)) ? [] : question

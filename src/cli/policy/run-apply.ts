@@ -28,7 +28,9 @@ import { selectsLiveCluster } from '../input/read-inputs-objects'
 import { type Io, sayTo, terminalStyle } from '../io'
 import { isDataFormat, printData } from '../output'
 import { isConfirmed, openCluster } from '../own-pod-options'
+import { leaveOutUnfinished } from './leave-out-unfinished'
 import {
+  type ClusterPolicyObjects,
   type DirectoryFlags,
   isConsistent,
   openPrintedDirectory,
@@ -68,10 +70,21 @@ export async function runApply(io: Io, directory: string, flags: ApplyCommandFla
   const { from, ...withoutExport } = flags
   const source = flags.dryRun && !selectsLiveCluster(flags) ? flags : withoutExport
   const opened = await openPrintedDirectory(io, directory, flags)
+  let reading: Promise<ClusterPolicyObjects> | undefined
+  const readOnce = (): Promise<ClusterPolicyObjects> => {
+    reading ??= readAppliedPolicies(io, source, namespacesOfOpened(opened))
+    return reading
+  }
+  const readCluster = async (): Promise<Context> => (await readOnce()).context
   // A deny policy enforces its guarantee whatever the other files say, so their conflicts do not hold it up.
-  if (!flags.denyPolicies && !(await isConsistent(io, opened, source, 'nothing was written'))) return exitCodes.refused
-  const { objects, context, applied } = await readAppliedPolicies(io, source, namespacesOfOpened(opened))
-  const all = await readDirectoryPolicies(await withReleases(opened, flags, context.cluster), flags.adopt)
+  if (!flags.denyPolicies && !(await isConsistent(io, opened, source, 'nothing was written', readCluster)))
+    return exitCodes.refused
+  const { objects, context, applied } = await readOnce()
+  const whole = await withReleases(opened, flags, context.cluster)
+  const deploysAll = flags.denyPolicies || flags.trial !== undefined
+  const finished = deploysAll ? whole : leaveOutUnfinished(io, whole, { applied, endsTrial: flags.endTrial === true })
+  if (finished === undefined) return exitCodes.refused
+  const all = await readDirectoryPolicies(finished, flags.adopt)
   const files = flags.denyPolicies ? onlyDenyPolicies(all) : all
   requirePolicies(context, files.namespaces)
 

@@ -20,6 +20,7 @@ import { planEdits } from '#sources/apply/plan-edits'
 import { isDirectory } from '#sources/optional-files'
 import { listChangedFiles } from '#sources/policies/changed-files'
 import { handwrittenInCluster, handwrittenInFiles, rejectUndeployedPolicies } from '#sources/policies/find-handwritten'
+import { findManifests } from '#sources/policies/find-manifests'
 import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import type { PolicyStore } from '#sources/policies/open-policies'
 import { openPolicies } from '#sources/policies/open-policies'
@@ -79,8 +80,9 @@ async function readInput(io: Io, directory: string, flags: LinesFlags): Promise<
   const workspaceOf = (names: readonly string[]): Workspace => new Map(names.map((name) => [name, store.filesOf(name)]))
   const workspace = workspaceOf(namespaces)
   const found = handwrittenInFiles(store, workspace)
+  const places = { directory, manifests: findManifests(store.repository) }
   if (found.length > 0 || namespaces.some((name) => policiesInFiles(workspace, name).length > 0))
-    return { store, workspace, found, objects: await readKnownObjects(io, directory, flags, false) }
+    return { store, workspace, found, objects: await readKnownObjects(io, places, flags, false) }
   await rejectUndeployedPolicies(store, flags.from ?? [])
   const applied = await readApplied(io, directory, flags)
   const further = applied.found.flatMap(({ manifest }) => namespaceOf(manifest) ?? [])

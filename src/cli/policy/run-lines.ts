@@ -4,7 +4,6 @@ import { readFile } from 'node:fs/promises'
 import { decodeBytes } from '#base/decode-bytes'
 import { badArgument, undefinedOnError } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
-import { selectsLiveCluster } from '#cli/input/read-inputs-objects'
 import { terminalStyle } from '#cli/io'
 import { printDay } from '#flows/instant'
 import { accessFile } from '#policies/access/access-line'
@@ -23,7 +22,7 @@ import { planEdits } from '#sources/apply/plan-edits'
 import { isFile } from '#sources/optional-files'
 import { listChangedFiles } from '#sources/policies/changed-files'
 import { guardsOnlyDecisions } from '#sources/policies/code-owners'
-import { deployedPiecesOf } from '#sources/policies/deployed-pieces'
+import { findManifests } from '#sources/policies/find-manifests'
 import { findOverlaidDirectory } from '#sources/policies/find-overlaid-directory'
 import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import type { OpenOptions, PolicyStore } from '#sources/policies/open-policies'
@@ -34,6 +33,8 @@ import type { Io } from '../io'
 import { isDataFormat, printData } from '../output'
 import { withRepair } from './conflict-repair'
 import { commandOfAction } from './lines-command'
+import { namesObjects } from './names-objects'
+import type { ObjectPlaces } from './read-known-objects'
 import { tuneCompilerForDirectory } from './tune-v8'
 
 export type LinesFlags = ContextFlags & { readonly reason?: string; readonly output: string }
@@ -64,8 +65,8 @@ export async function runLines(
       return outcome === undefined ? decide(await open()) : { ...outcome, store }
     }
     if (!('connection' in action) && action.kind !== 'close') rejectEmptyDirectory(workspace, directory)
-    const withManifests = { ...flags, hasManifests: deploysWorkloads(store) }
-    return { ...(await withObjects(io, directory, withManifests, (objects) => runOn(workspace, objects))), store }
+    const places = { directory, manifests: findManifests(store.repository) }
+    return { ...(await withObjects(io, places, flags, (objects) => runOn(workspace, objects))), store }
   }
   const {
     report: found,
@@ -127,10 +128,6 @@ async function openLines(
   return { store, workspace: new Map([...namespaces, ...further].map((name) => [name, store.filesOf(name)])) }
 }
 
-function namesObjects(flags: LinesFlags): boolean {
-  return flags.from !== undefined || selectsLiveCluster(flags)
-}
-
 /** A file of `--from` is no manifest that the directory deploys if it is an export of a cluster. */
 export async function snapshotsAmong(from: readonly string[] = []): Promise<readonly string[]> {
   const exports = await Promise.all(
@@ -139,11 +136,6 @@ export async function snapshotsAmong(from: readonly string[] = []): Promise<read
       .map(async (path) => (/^\s*"?(?:uid|podIPs?)"?: /m.test(decodeBytes(await readFile(path))) ? [path] : [])),
   )
   return exports.flat()
-}
-
-function deploysWorkloads({ repository }: PolicyStore): boolean {
-  const kinds = ['Deployment', 'StatefulSet', 'DaemonSet', 'CronJob']
-  return deployedPiecesOf(repository).some(({ objects }) => objects.some(({ kind }) => kinds.includes(kind)))
 }
 
 function rejectEmptyDirectory(workspace: Workspace, directory: string): void {
@@ -157,15 +149,15 @@ function rejectEmptyDirectory(workspace: Workspace, directory: string): void {
   throw badArgument(`${directory} has no ${accessFile}; ${advice}`)
 }
 
-/** Objects that the user names, and the directory's own manifests, are always read. Any others are read only if the files do not decide the command. */
+/** Objects that the user names, and the manifests of the repository, are always read. Any others are read only if the files do not decide the command. */
 async function withObjects(
   io: Io,
-  directory: string,
-  { hasManifests, ...flags }: LinesFlags & { readonly hasManifests: boolean },
+  places: ObjectPlaces,
+  flags: LinesFlags,
   run: (objects: KnownObjects | undefined) => LinesOutcome,
 ): Promise<LinesOutcome> {
   let isRequired = false
-  if (!hasManifests && !namesObjects(flags))
+  if (places.manifests === undefined && !namesObjects(flags))
     try {
       return run(undefined)
     } catch (error) {
@@ -174,5 +166,5 @@ async function withObjects(
     }
   // Import lazily, because it brings the whole review with it.
   const { readKnownObjects } = await import('./read-known-objects')
-  return run(await readKnownObjects(io, directory, flags, isRequired))
+  return run(await readKnownObjects(io, places, flags, isRequired))
 }

@@ -30,6 +30,8 @@ export type DirectoryPolicies = {
   readonly namespaces: readonly string[]
   /** Set if `-n` limits the apply to `namespaces`. */
   readonly isLimited: boolean
+  /** The namespaces that are left out, because no review of them has been READY. */
+  readonly unfinished?: readonly string[] | undefined
   /** Set if it is limited to the deny policies of the guarantees. */
   readonly hasOnlyDenyPolicies?: true
   /** Takes over the policies of another owner, and deletes those that Portolan wrote for none. */
@@ -150,6 +152,7 @@ type ApplyScope = DirectoryPolicies & {
 /** The fate of an applied policy that the files lack. */
 function fateOf(policy: PolicyObject, scope: ApplyScope): AppliedFate {
   const { namespace, labels, annotations } = policy
+  if (scope.unfinished?.includes(namespace)) return 'stays'
   const isInDirectory = scope.namespaces.includes(namespace)
   const ownerId = labels[ownerMark]
   const isOwn = ownerId === scope.owner.id

@@ -3,7 +3,10 @@
 import { isGlob } from '#base/glob'
 import { printIp } from '#base/ip'
 import { meshOf } from '#network/istio/enrollment'
+import type { SelectedPods } from '#policies/access/access'
+import { podsIn } from '#policies/access/access'
 import type { ExampleCall, ObjectFacts, Reached, TriedWay } from '#policies/check/known-ends'
+import { isGone } from '#policies/needs/lifetime'
 import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
@@ -18,7 +21,11 @@ import type { ReachQuestion } from '#policies/reach/question'
 import { resolveService } from '#policies/reach/resolve-service'
 import { servedPortsOf } from '#policies/reach/service-ports'
 import { findFailureOnWay, printWay, waysTo } from '#policies/reach/ways'
+import { selectionOf } from '#policies/record/select-pods'
+import type { WorkloadLine } from '#policies/store/lines/workload-line'
+import { keyOfWorkload } from '#policies/store/lines/workload-line'
 import type { ClusterAssessment } from './assess-cluster'
+import { selectsPod } from './assessed-access'
 import { isRunningCluster, showsPlatform } from './cluster-platform'
 import { cutsOfPattern } from './stated-cuts'
 
@@ -35,6 +42,7 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
       const owners = ownersOfEnd(inventory, end)
       return owners.length === 0 ? undefined : owners.flatMap((owner) => servedPortsOf(inventory, owner))
     },
+    missedSelectorOf: (line) => missedSelectorOf(assessment, line),
     namespaces: () => [...assessment.namespaces, ...context.cluster.namespaces.keys()],
     services: () => [...inventory.index.servicesByName.keys()],
     hasWorkloads: () => inventory.byKey.size > 0,
@@ -54,6 +62,17 @@ function knowsEnds({ inventory }: ClusterAssessment, pattern: Pattern): boolean 
         ? inventory.byKey.size > 0
         : inventory.byLabel.has(end.namespace)
   return podEndsOf(pattern).every(hasPods)
+}
+
+/** Flows alone can be older than the line. */
+function missedSelectorOf(assessment: ClusterAssessment, line: WorkloadLine): SelectedPods | undefined {
+  const { inventory, context } = assessment
+  const owner = inventory.byKey.get(keyOfWorkload(line))
+  if (!context.hasObjects || owner === undefined || owner.isHostNetwork || isGone(assessment, owner)) return undefined
+  const pods = [assessment.endpointOf(owner), ...populationOf(assessment).podsOf(owner)]
+  if (line.selectors.some((end) => pods.some(({ of }) => selectsPod(end, of)))) return undefined
+  const selection = selectionOf(inventory, owner)
+  return selection && podsIn(owner.namespace, selection.selector)
 }
 
 function describePossibility(found: Possibility): Reached {

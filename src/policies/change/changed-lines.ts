@@ -1,45 +1,22 @@
-/** An approver reads the lines in place of the policies, so a change must not make the two disagree. */
+/** Compares the lines of the two sides of a change. */
 
 import { distinctValues } from '#base/distinct-values'
 import { accessIn } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
 import { isNamedByPerson } from '#policies/access/access-line'
 import { within } from '#policies/access/beyond'
 import { linesLeftOpenIn } from '#policies/check/check-denials'
-import { undefinedLinesOf } from '#policies/check/check-rules'
-import { conflictsOfEnds } from '#policies/check/compare-ends'
-import { compareSource, describeDifferences } from '#policies/check/compare-source'
-import type { LineLeftOpen, RuleChanges } from '#policies/check/verdict'
-import type { PlacedAccess } from '#policies/compile/compiled-rule'
-import { keyOfPlaced } from '#policies/compile/compiled-rule'
+import type { LineLeftOpen } from '#policies/check/verdict'
 import { withPlainArrows } from '#policies/patterns/typed-text'
-import type { LineComparison } from '#policies/reconcile/compare-lines'
-import { compareLines, hasRuleDifferences } from '#policies/reconcile/compare-lines'
-import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { sharedFilesOf } from '#policies/reconcile/settle-lines'
+import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { inheritedFilesOf } from '#policies/store/decision-store'
-import type { NamespaceLines } from '#policies/store/permits'
-import { keyOfPermit } from '#policies/store/permits'
-import { workloadsOfStore } from '#policies/store/relate-ends'
-import { accessFileOf, storeOf } from '#policies/store/workspace'
-import { lineOfRule } from '#policies/write/refuse-edits'
+import { accessFileOf } from '#policies/store/workspace'
 import type { ChangeSide } from './side'
 
-/** What `policy compile` would change in one namespace. */
-export type LineDisagreement = RuleChanges & {
-  readonly namespace: string
-  /** The typed lines with a workload that no file defines. */
-  readonly undefinedLines: readonly string[]
-  /** The connections of new lines that the policies of their other end deny. */
-  readonly oneEnded: readonly string[]
-}
-
 export type ChangedLines = {
-  /** The disagreements that a changed line causes. */
-  readonly uncompiled: readonly LineDisagreement[]
-  /** The changed namespaces that the base has with a disagreement too. */
-  readonly alreadyDisagreeing: readonly string[]
-  /** The rules that the change adds to Portolan's policies without a line. */
-  readonly unlistedRules: readonly { readonly namespace: string; readonly line: string }[]
+  /** The namespaces whose lines, decisions or policies the change edits. */
+  readonly changedNamespaces: readonly string[]
   /** The lines that a new denial leaves open. */
   readonly sparedLines: readonly LineLeftOpen[]
   /** The connections that a new line allows inside a denial. */
@@ -54,68 +31,22 @@ export function compareLinesOfSides(
   const textsOf = ({ workspace }: ChangeSide, namespace: string): string => {
     const input = workspace.get(namespace)
     const shared = input === undefined ? [] : sharedFilesOf(input.store).concat(inheritedFilesOf(input.store))
-    return [accessFileOf(workspace, namespace), ...shared].map((file) => file?.access ?? '').join()
+    return [accessFileOf(workspace, namespace), ...shared].flatMap((file) => [file?.access, file?.text]).join()
   }
   const changed = [...head.workspace.keys()].filter(
     (name) => editedNamespaces.has(name) || textsOf(base, name) !== textsOf(head, name),
   )
-  const table = workloadsOfStore(storeOf(head.workspace))
-  const results = compareSource(head.workspace, '', changed).map((next) => {
-    const { name } = next.line
-    const [old] = compareSource(base.workspace, '', [name])
-    // With the former lines, this shows what only an edit of the policies has caused.
-    const ofRules = old && compareLines(next.target, old.line, old.lines)
-    const known = new Set(
-      [old?.comparison, ofRules].flatMap((one) => (one === undefined ? [] : keysOfDifferences(one))),
-    )
-    const { missing, unclosed, stale, unlisted } = next.comparison
-    const isNew = (rule: PlacedAccess): boolean => !known.has(keyOfPlaced(rule))
-    const lost = old === undefined ? [] : unlisted.filter(isNew).map((rule) => ({ rule, marks: [] }))
-    const comparison = {
-      ...next.comparison,
-      missing: missing.filter(isNew),
-      unclosed: unclosed.filter((direction) => !known.has(direction)),
-      stale: [...stale.filter(({ rule }) => isNew(rule)), ...lost],
-    }
-    const formerlyUndefined = new Set(old === undefined ? [] : undefinedLinesOf(old))
-    const undefinedLines = undefinedLinesOf(next).filter((text) => !formerlyUndefined.has(text))
-    const oneEnded = old === undefined ? [] : oneEndedLinesOf(head, old.lines, next.lines)
-    const described = describeDifferences(head.workspace, [{ ...next, comparison }])
-    const formerRules = new Set(writtenRulesOf(old?.target ?? next.target).map((rule) => keyOfPlaced(rule)))
-    return {
-      spared: linesLeftOpenIn(
-        next.lines,
-        ({ id }) => !old?.lines.notes.some((note) => note.verb === 'deny' && note.id === id),
-      ),
-      uncompiled:
-        hasRuleDifferences(comparison) || undefinedLines.length + oneEnded.length > 0
-          ? [{ ...described, namespace: name, undefinedLines, oneEnded }]
-          : [],
-      alreadyDisagreeing:
-        old !== undefined && hasRuleDifferences(old.comparison) && hasRuleDifferences(next.comparison) ? [name] : [],
-      unlistedRules: unlisted.flatMap((rule) =>
-        formerRules.has(keyOfPlaced(rule)) ? [] : { namespace: name, line: lineOfRule(table, rule) },
-      ),
-    }
-  })
   return {
-    uncompiled: results.flatMap(({ uncompiled }) => uncompiled),
-    alreadyDisagreeing: results.flatMap(({ alreadyDisagreeing }) => alreadyDisagreeing),
-    unlistedRules: results.flatMap(({ unlistedRules }) => unlistedRules),
-    sparedLines: results.flatMap(({ spared }) => spared),
+    changedNamespaces: changed,
+    sparedLines: changed.flatMap((name) => sparedLinesOf(base, head, name)),
     linesInDenials: changed.length === 0 ? [] : findLinesInDenials(base, head),
   }
 }
 
-/** A stated line is left out, because its own item reports the same. */
-function oneEndedLinesOf({ workspace }: ChangeSide, old: NamespaceLines, next: NamespaceLines): readonly string[] {
-  const known = new Set(old.permits.map((permit) => keyOfPermit(permit)))
-  const added = next.permits.filter((permit) => permit.facts.by !== 'pattern' && !known.has(keyOfPermit(permit)))
-  return [...new Set(conflictsOfEnds(workspace, added).map(({ connection }) => connection.join(' → ')))]
-}
-
-function keysOfDifferences({ missing, unclosed, stale, unlisted }: LineComparison): readonly string[] {
-  return [...[...missing, ...stale.map(({ rule }) => rule), ...unlisted].map((rule) => keyOfPlaced(rule)), ...unclosed]
+function sparedLinesOf(base: ChangeSide, head: ChangeSide, namespace: string): readonly LineLeftOpen[] {
+  const [old, next] = [base, head].map(({ workspace }) => compiledNamespaceOf(workspace, namespace)?.lines)
+  const isNew = ({ id }: AccessLine): boolean => !old?.notes.some((note) => note.verb === 'deny' && note.id === id)
+  return next === undefined ? [] : linesLeftOpenIn(next, isNew)
 }
 
 /** A denial spares a line that a person names inside it, so that line lifts a part of the denial. */

@@ -10,7 +10,7 @@ import { printInstant } from '#flows/instant'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
 import { viewOf } from '#policies/assessment/namespace-view'
 import type { LineUncompiled } from '#policies/change/codes/line-uncompiled'
-import { uncompiledItems } from '#policies/change/codes/line-uncompiled'
+import { addedConflictItems } from '#policies/change/codes/line-uncompiled'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { changedRejectedItems } from '#policies/items/codes/policy-rejected'
 import { foreignRecordItems } from '#policies/items/codes/record-foreign'
@@ -262,7 +262,6 @@ function judge(
     ...removedWorkloadItems(change, isUnrecorded),
     ...newTrialItems(change),
     ...lostDenialItems(change),
-    ...uncompiledItems(change),
     ...removedDenyPolicyItems(change),
     ...untestedDenialItems(change),
     ...changedMeshItems(change),
@@ -271,7 +270,8 @@ function judge(
     ...foreignRecordItems(change.after.lasting, change.touched),
     ...distinct,
   ]
-  const items = (isUnrecorded ? itemsWithoutRecord<ChangeSituation>(change, all) : all).toSorted(
+  const listed = isUnrecorded ? itemsWithoutRecord<ChangeSituation>(change, all) : all
+  const items = [...listed, ...addedConflictItems(change, listed)].toSorted(
     (a, b) => itemKinds.indexOf(a.kind) - itemKinds.indexOf(b.kind) || doubtOf(a) - doubtOf(b),
   )
   const meshObjects = meshEditsOf(change).map(({ object }) => object)

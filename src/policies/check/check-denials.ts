@@ -11,7 +11,7 @@ import type { AccessLine } from '#policies/access/access-line'
 import { allowedBy, deniesSet, isNamedByPerson, namespacesOfLine } from '#policies/access/access-line'
 import { isStrictlyWithin, within } from '#policies/access/beyond'
 import type { Pattern } from '#policies/patterns/pattern'
-import { podEndsOf } from '#policies/patterns/pattern'
+import { isPods, podEndsOf } from '#policies/patterns/pattern'
 import { knownDecisions, sharedFilesOf } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { inheritedFilesOf, parseAccessOf } from '#policies/store/decision-store'
@@ -23,9 +23,10 @@ import { contextOfStore, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
 import { stillWorks } from './check-ways'
+import { hasRelabeledEnd } from './compare-workloads'
 import type { Leak } from './find-leaks'
 import { findLeaks, placeOfRule } from './find-leaks'
-import type { CheckedFiles, ExceptedPattern } from './known-ends'
+import type { CheckedFiles, ExampleCall, ExceptedPattern } from './known-ends'
 import { patternOfConnection } from './known-ends'
 import type { FoundConflict, Settled } from './settle-conflicts'
 import { settleConflicts } from './settle-conflicts'
@@ -95,9 +96,8 @@ function checkDenial(files: CheckedFiles, denial: AccessLine): Settled {
   if (access === undefined) return { conflicts: [], doubts: [] }
   const connection = wordsOfAccess(workloadsOfStore(storeOf(workspace)), access)
   if (leaks.length === 0) {
-    const mayBeForwarded = files.objects !== undefined && access.server.kind === 'pods'
-    const question = mayBeForwarded ? questionOfDenial(workspace, denial, connection) : undefined
-    const example = question && files.objects?.findForwardedCall(question)
+    const question = files.objects && questionOfDenial(workspace, denial, connection)
+    const example = question && findUnruledCall(files, question)
     const isOpen = example !== undefined && !isAccepted(workspace, denial, { rules: [], isCertain: true })
     return { conflicts: isOpen ? [stillWorks(connection, example)] : [], doubts: [] }
   }
@@ -109,6 +109,13 @@ function checkDenial(files: CheckedFiles, denial: AccessLine): Settled {
   // The command that wrote a line has compared it with the labels of the pods.
   const isOfLines = leaks.every(({ rules }) => rules.length > 0 && rules.every(({ line }) => line !== undefined))
   return { conflicts, doubts: isOfLines ? [] : doubts }
+}
+
+/** Returns a call that works although no rule has the selectors of its denial: with other labels, or through a node. */
+function findUnruledCall(files: CheckedFiles, question: ExceptedPattern): ExampleCall | undefined {
+  const reached = hasRelabeledEnd(files, question.pattern) ? files.objects?.reach(question) : undefined
+  if (reached?.kind === 'allowed') return reached.example
+  return isPods(question.pattern.server) ? files.objects?.findForwardedCall(question) : undefined
 }
 
 /** The files of both ends have the same denial. */

@@ -19,7 +19,15 @@ import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
 import { leaksOfPattern } from './check-denials'
 import type { CheckedFiles } from './known-ends'
-import { addressOf, isServiceWord, resolveServer, servedPortsAt, serviceOfName, singlePortsOf } from './resolve-ends'
+import {
+  addressOf,
+  isServiceWord,
+  resolveServer,
+  servedPortsAt,
+  serviceOfName,
+  singlePortsOf,
+  translatePorts,
+} from './resolve-ends'
 import { reviewedLinesTo } from './reviewed-lines'
 import type { CheckResults, LineDoubt, LineNote, WrongEnd } from './verdict'
 import { typedConnectionOf } from './verdict'
@@ -47,11 +55,15 @@ export function checkEndsOfLines(files: CheckedFiles, namespaces: readonly strin
 /** Returns nothing once another line does what this one was meant to do. */
 export function findWrongEnd(files: CheckedFiles, verb: WrongEnd['verb'], pattern: Pattern): WrongEnd | undefined {
   const resolved = resolveServer(files, pattern)
-  const [cause, meant] =
-    resolved !== undefined && 'pattern' in resolved
-      ? (['service', resolved.pattern] as const)
-      : (['protocol', withServedProtocol(files, pattern)] as const)
-  if (meant === undefined) return undefined
+  const { cause, meant } =
+    (
+      [
+        { cause: 'service', meant: resolved !== undefined && 'pattern' in resolved ? resolved.pattern : undefined },
+        { cause: 'protocol', meant: withServedProtocol(files, pattern) },
+        { cause: 'moved', meant: withMovedPorts(files, pattern) },
+      ] as const
+    ).find((one) => one.meant !== undefined) ?? {}
+  if (cause === undefined || meant === undefined) return undefined
   const isOpen = leaksOfPattern(files.workspace, meant).some(({ isCertain }) => isCertain)
   if (isOpen === (verb === 'allow')) return undefined
   return { kind: 'wrong-end', verb, cause, connection: typedConnectionOf(pattern), meant: typedConnectionOf(meant) }
@@ -66,6 +78,19 @@ function withServedProtocol(files: CheckedFiles, pattern: Pattern): Pattern | un
   const protocol = (['TCP', 'UDP', 'SCTP'] as const).find((one) => served.some((own) => own.protocol === one))
   const isServed = served.some((own) => own.protocol === ports.protocol)
   return protocol === undefined || isServed ? undefined : { ...pattern, ports: { ...ports, protocol } }
+}
+
+/** Returns the pattern with the present ports, if its `workload` line shows that a Service has led to a port that the pods have given up. */
+function withMovedPorts(files: CheckedFiles, pattern: Pattern): Pattern | undefined {
+  if (files.objects === undefined) return undefined
+  const present = servedPortsAt(files, pattern.server)
+  const moves = servedPortsAt({ ...files, objects: undefined }, pattern.server).flatMap((old) => {
+    const same = present.filter(({ protocol }) => protocol === old.protocol)
+    if (same.some(({ port }) => port === old.port)) return []
+    return same.flatMap((one) => (one.called === old.called ? { ...one, called: old.port } : []))
+  })
+  const ports = translatePorts(pattern.ports, moves)
+  return ports === pattern.ports ? undefined : { ...pattern, ports }
 }
 
 /** True if the files alone show that the pods of the server have the ports of a pattern. */

@@ -4,6 +4,7 @@ import { distinctValues } from '#base/distinct-values'
 import { matchesGlob } from '#base/glob'
 import { isPods, podEndsOf } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
+import { unfinishedNamespacesOf } from '#policies/store/unfinished-mark'
 import type { Workspace } from '#policies/store/workspace'
 import { conflictsOfAcceptances } from './check-acceptances'
 import { checkAllowed, doubtsOfLines } from './check-allowed'
@@ -30,13 +31,16 @@ export function checkFiles(workspace: Workspace, claim: FilesClaim, objects?: Ob
   const files = { workspace, objects }
   const results =
     claim.kind === 'directory' ? checkDirectory(files, namespaces, claim) : checkConnection(files, namespaces, claim)
+  const unfinished = unfinishedNamespacesOf(workspace)
+    .filter((name) => namespaces.includes(name))
+    .map((namespace): LineNote => ({ kind: 'unfinished', namespace }))
   const conflicts = distinctValues(results.flatMap((one) => one.conflicts ?? []))
   const doubts = distinctValues(results.flatMap((one) => one.doubts ?? []))
   return {
     status: conflicts.length > 0 ? 'not-ready' : doubts.length > 0 ? 'unknown' : 'ready',
     conflicts,
     doubts,
-    notes: distinctValues(results.flatMap((one) => one.notes ?? [])),
+    notes: distinctValues([...results.flatMap((one) => one.notes ?? []), ...unfinished]),
   }
 }
 
@@ -62,7 +66,7 @@ function checkDirectory(
     { conflicts: conflictsOfRules(workspace, compared) },
     { conflicts: conflictsOfInheritedRules(workspace, namespaces) },
     checkGuarantees(files, namespaces),
-    { conflicts: conflictsOfWorkloads(workspace, namespaces) },
+    { conflicts: conflictsOfWorkloads(files, namespaces) },
     ...checkOtherEnds(files, permits),
     checkEndsOfLines(files, namespaces),
     ...ofOutsideClients.map((pattern) => ({ conflicts: checkWaysOfAllowed(files, pattern).conflicts ?? [] })),
@@ -84,7 +88,8 @@ function checkConnection(
   const notes = conflictsOfRules(files.workspace, compareSource(files.workspace, '', ends)).map(
     ({ namespace }): LineNote => ({ kind: 'other-lines', namespace }),
   )
-  const common = { notes: [...absentEndsOf(files, kind === 'allowed' ? 'allow' : 'block', pattern), ...notes] }
+  const absent = absentEndsOf(files, kind === 'allowed' ? 'allow' : 'block', pattern)
+  const common = { notes: [...absent, ...notes, ...conflictsOfWorkloads(files, ends)] }
   if (kind === 'allowed') return [checkAllowed(files, pattern), checkWaysOfAllowed(files, pattern, address), common]
   const wrong = findWrongEnd(files, 'block', pattern)
   const ofEnds = { conflicts: wrong === undefined ? [] : [wrong], doubts: doubtsOfDenied(files, former, pattern) }

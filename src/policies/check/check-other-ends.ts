@@ -4,15 +4,20 @@ import { groupBy } from '#base/group-by'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import type { Permit } from '#policies/store/permits'
+import { unfinishedNamespacesOf } from '#policies/store/unfinished-mark'
 import { conflictsOfEnds } from './compare-ends'
 import type { CheckedFiles } from './known-ends'
 import { patternOfConnection } from './known-ends'
 import type { CheckResults, ConnectionConflict } from './verdict'
 
 export function checkOtherEnds(files: CheckedFiles, permits: readonly Permit[]): readonly Partial<CheckResults>[] {
+  // The review of an unfinished namespace still asks about the connections that it denies.
+  const unfinished = unfinishedNamespacesOf(files.workspace)
   return [...groupBy(permits, ({ facts }) => facts).values()].flatMap((same) =>
     conflictsOfEnds(files.workspace, same).flatMap((conflict) =>
-      conflict.kind === 'end-denies' ? settleEnd(files, same[0], conflict) : [],
+      conflict.kind === 'end-denies' && !unfinished.includes(conflict.namespace)
+        ? settleEnd(files, same[0], conflict)
+        : [],
     ),
   )
 }

@@ -1,6 +1,8 @@
 /** Finds the lines without their rules, and the rules of Portolan's policies without their lines. */
 
-import { beyond } from '#policies/access/beyond'
+import { beyond, within } from '#policies/access/beyond'
+import type { RuleHome } from '#policies/compile/compiled-rule'
+import { homeOfPermit } from '#policies/compile/permit-forms'
 import { isPods } from '#policies/patterns/pattern'
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
@@ -17,6 +19,7 @@ import { lineOfRule } from '#policies/write/refuse-edits'
 import type { ComparedNamespace } from './compare-source'
 import { describeDifferences } from './compare-source'
 import type { RulesDiffer } from './verdict'
+import { hasDifferences } from './verdict'
 
 /** Rules that only have another form admit what the lines say, and are no conflict. */
 export function conflictsOfRules(
@@ -26,16 +29,32 @@ export function conflictsOfRules(
   const table = workloadsOfStore(storeOf(workspace))
   return namespaces.flatMap((compared) => {
     const namespace = compared.line.name
-    const { opened, closed, defaultDenies } = describeDifferences(workspace, [withoutEndedWaits(compared)])
-    const lists = {
+    const { opened, closed, defaultDenies } = describeDifferences(workspace, [
+      withoutEndedWaits(withoutHosted(compared)),
+    ])
+    const conflict: RulesDiffer = {
+      kind: 'rules-differ',
+      namespace,
       opened: lacksDnsRule(compared) ? [...opened, `${namespace}/* → cluster DNS`] : opened,
       closed,
       defaultDenies,
       undefinedLines: undefinedLinesOf(compared),
       unlisted: [...new Set(compared.comparison.unlisted.map((rule) => lineOfRule(table, rule)))],
     }
-    return Object.values(lists).every(({ length }) => length === 0) ? [] : { kind: 'rules-differ', namespace, ...lists }
+    return hasDifferences(conflict) ? conflict : []
   })
+}
+
+/** Releases up to 0.11.0 wrote rules into handwritten policies. While such a rule and its line exist, no access is missing. */
+function withoutHosted(compared: ComparedNamespace): ComparedNamespace {
+  const { comparison, target, lines } = compared
+  if (comparison.missing.length === 0) return compared
+  const isHosted = ({ kind }: RuleHome): boolean => kind === 'host'
+  const hosted = within(
+    writtenRulesOf(target).filter(({ home }) => isHosted(home)),
+    lines.permits.filter((permit) => isHosted(homeOfPermit(permit))),
+  )
+  return { ...compared, comparison: { ...comparison, missing: beyond(comparison.missing, hosted) } }
 }
 
 /** A team answers a wait only in the client's file. The server's rule then admits nothing, and follows at its next write. */
@@ -52,7 +71,7 @@ function lacksDnsRule({ comparison: { missing, unclosed }, target }: ComparedNam
   return !unclosed.includes('egress') && beyond(queries, writtenRulesOf(target)).length > 0
 }
 
-export function undefinedLinesOf({ file, line }: CompiledNamespace): readonly string[] {
+function undefinedLinesOf({ file, line }: CompiledNamespace): readonly string[] {
   const { rows, context } = parseAccessOf(file)
   // Namespaces can share a file, and its first one reports it.
   if ([...context.namespaces.keys()][0] !== line.name) return []

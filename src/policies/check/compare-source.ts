@@ -52,7 +52,7 @@ export function describeDifferences(workspace: Workspace, compared: readonly Com
   const isCall = ({ facts }: Permit): boolean => facts.by !== 'platform' && facts.lookups === undefined
   const outsideTitleOf = (rule: Access, title: string | undefined): string =>
     (accessSides.some((side) => rule[side].kind === 'range') && title?.replace(' -> ', ' → ')) || titleOf(rule)
-  const changes = compared.map(({ comparison: { missing, stale, compiled }, target }) => {
+  const changes = compared.map(({ comparison: { missing, stale, compiled }, target, lines }) => {
     const kept = writtenRulesOf(target).filter(({ home }) => home.kind !== 'host')
     const opened = beyond(missing, kept).flatMap((rule) =>
       rule.permits
@@ -69,6 +69,13 @@ export function describeDifferences(workspace: Workspace, compared: readonly Com
     const closed = stale
       .filter(({ rule }) => lost.has(rule))
       .map(({ rule, marks: [mark] }) => {
+        // The line of its comment stays, so the rule has other pods than that says, as after an edit of a selector.
+        const isOfPods = accessSides.every((side) => rule[side].kind === 'pods')
+        if (
+          isOfPods &&
+          lines.permits.some(({ facts, direction }) => facts.id === mark?.id && direction === rule.direction)
+        )
+          return titleOf(rule)
         const title =
           mark?.by === 'pattern' && mark.title ? mark.title.replace(' -> ', ' → ') : outsideTitleOf(rule, mark?.title)
         const side = subjectSideOf(rule)

@@ -1,34 +1,47 @@
 /** Each access file has its own `workload` lines, so a changed label must reach all of them. */
 
 import { distinctValues } from '#base/distinct-values'
+import type { SelectedPods } from '#policies/access/access'
 import { endsMayOverlap } from '#policies/access/overlap'
+import type { Pattern } from '#policies/patterns/pattern'
+import { podEndsOf } from '#policies/patterns/pattern'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import { accessPathOf } from '#policies/store/decisions'
 import { workloadEndsOf } from '#policies/store/lines/row'
 import type { WorkloadLine } from '#policies/store/lines/workload-line'
 import { printWorkloadLines, workloadsAt } from '#policies/store/lines/workload-line'
 import { workloadsOfStore } from '#policies/store/relate-ends'
-import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
+import type { CheckedFiles } from './known-ends'
 import type { LabelsDiffer } from './verdict'
 
-/** Returns the lines that lack a selector which the workload's own directory has. Their rules then miss its pods. */
-export function conflictsOfWorkloads(workspace: Workspace, namespaces: readonly string[]): readonly LabelsDiffer[] {
-  const table = workloadsOfStore(storeOf(workspace))
-  return ownFilesOf(storeOf(workspace)).flatMap((file) => {
+/** Returns the lines that lack a selector which the objects have, or else the workload's own directory. Their rules then miss its pods. */
+export function conflictsOfWorkloads(files: CheckedFiles, namespaces: readonly string[]): readonly LabelsDiffer[] {
+  return ownFilesOf(storeOf(files.workspace)).flatMap((file) => {
     const { context, rows } = parseAccessOf(file)
     if (context.namespaces.size > 0 && !namespaces.some((name) => context.namespaces.has(name))) return []
     const allowed = rows.filter(({ row }) => row.verb !== 'deny').flatMap(({ row }) => workloadEndsOf(row))
     return distinctValues(allowed.flatMap((end) => workloadsAt(context.workloads, end))).flatMap((line) => {
-      const home = table.get(`${line.namespace}/${line.name}`)?.find(({ kind }) => kind === line.kind)
-      return home === undefined ? [] : differenceOf(line, home, accessPathOf(file.path))
+      const selectors = lackedSelectorsOf(files, line)
+      if (selectors.length === 0) return []
+      const lines = printWorkloadLines({ ...line, selectors, group: undefined, ports: undefined })
+      return { kind: 'labels-differ', workload: `${line.namespace}/${line.name}`, path: accessPathOf(file.path), lines }
     })
   })
 }
 
-export function differenceOf(line: WorkloadLine, wanted: WorkloadLine, path: string): readonly LabelsDiffer[] {
-  const selectors = wanted.selectors.filter((selector) => !line.selectors.some((own) => endsMayOverlap(own, selector)))
-  if (selectors.length === 0) return []
-  const lines = printWorkloadLines({ ...wanted, selectors, group: undefined, ports: undefined })
-  return [{ kind: 'labels-differ', workload: `${line.namespace}/${line.name}`, path, lines }]
+/** True if the objects show that the `workload` line of an end is outdated. */
+export function hasRelabeledEnd({ workspace, objects }: CheckedFiles, pattern: Pattern): boolean {
+  return podEndsOf(pattern)
+    .flatMap((end) => (end.kind === 'workload' ? workloadsAt(workloadsOfStore(storeOf(workspace)), end) : []))
+    .some((line) => objects?.missedSelectorOf(line) !== undefined)
+}
+
+function lackedSelectorsOf({ workspace, objects }: CheckedFiles, line: WorkloadLine): readonly SelectedPods[] {
+  const present = objects?.missedSelectorOf(line)
+  if (present !== undefined) return [present]
+  const home = workloadsOfStore(storeOf(workspace))
+    .get(`${line.namespace}/${line.name}`)
+    ?.find(({ kind }) => kind === line.kind)
+  return (home?.selectors ?? []).filter((selector) => !line.selectors.some((own) => endsMayOverlap(own, selector)))
 }

@@ -2,9 +2,11 @@
 
 import { undefinedOnError } from '#base/failure'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import type { SelectedPods } from '#policies/access/access'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
 import type { ServedPort } from '#policies/store/lines/served-ports'
+import type { WorkloadLine } from '#policies/store/lines/workload-line'
 import type { Workspace } from '#policies/store/workspace'
 import type { StillWorks, TypedConnection, WayFails } from './verdict'
 
@@ -26,6 +28,8 @@ export type ObjectFacts = {
   readonly resolveService: (pattern: Pattern) => ResolvedPattern | undefined
   /** Returns undefined if the objects have no pod of the end. */
   readonly servedPortsOf: (end: PodsEnd) => readonly ServedPort[] | undefined
+  /** Returns the present selector of a workload, if no selector of its line selects one of its pods. */
+  readonly missedSelectorOf: (line: WorkloadLine) => SelectedPods | undefined
   readonly namespaces: () => readonly string[]
   /** As `NAMESPACE/NAME`. */
   readonly services: () => readonly string[]

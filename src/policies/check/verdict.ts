@@ -37,7 +37,10 @@ export type CheckResults = {
 /** A connection as the two arguments of `policy allow` and `policy block`. */
 export type TypedConnection = readonly [client: string, server: string]
 
-export type LineConflict = RulesDiffer | LabelsDiffer | AcceptanceWithoutLine | ConnectionConflict
+export type LineConflict = Unfinished | RulesDiffer | LabelsDiffer | AcceptanceWithoutLine | ConnectionConflict
+
+/** No review of a newly closed namespace has been READY. It fails a change, and is a note for any other claim. */
+export type Unfinished = { readonly kind: 'unfinished'; readonly namespace: string }
 
 /** What `policy compile` would change. */
 export type RuleChanges = {
@@ -115,11 +118,11 @@ export type RuleAdmits = {
   readonly isCertain: boolean
 }
 
-/** A line has the name, the address or the port of a Service, or a protocol that the server lacks on that port. */
+/** A line has the name, the address or the port of a Service, a protocol that the server lacks on that port, or a port that has moved. */
 export type WrongEnd = {
   readonly kind: 'wrong-end'
   readonly verb: 'allow' | 'block'
-  readonly cause: 'service' | 'protocol'
+  readonly cause: 'service' | 'protocol' | 'moved'
   readonly connection: TypedConnection
   readonly meant: TypedConnection
   readonly line?: string | undefined
@@ -161,6 +164,8 @@ export type LineNote =
   /** A typed denial leaves a narrower line open. */
   | ({ readonly kind: 'spared' } & LineLeftOpen)
   | WayFails
+  | Unfinished
+  | LabelsDiffer
   /** An imported line has only one half of its connection. */
   | { readonly kind: 'half'; readonly conflict: ConnectionConflict }
   /** The objects have no pod of an end. */
@@ -174,6 +179,16 @@ export type LineNote =
 
 /** An `allow` line that a wider denial leaves open. */
 export type LineLeftOpen = { readonly denial: string; readonly allowed: string; readonly place: string }
+
+export function hasDifferences({ opened, closed, defaultDenies, undefinedLines, unlisted }: RulesDiffer): boolean {
+  return [opened, closed, defaultDenies, undefinedLines, unlisted].some(({ length }) => length > 0)
+}
+
+/** The result can have a glob, or a word that is not a namespace. */
+export function namespacesOfConflict(conflict: LineConflict): readonly string[] {
+  const ends = 'connection' in conflict ? conflict.connection : 'workload' in conflict ? [conflict.workload] : []
+  return [...('namespace' in conflict ? [conflict.namespace] : []), ...ends.map((end) => end.split('/')[0] ?? '')]
+}
 
 export function typedConnectionOf({ client, server, ports }: Pattern): TypedConnection {
   return [printEnd(client), ports === undefined ? printEnd(server) : `${printEnd(server)}:${printPorts(ports)}`]

@@ -27,7 +27,7 @@ import {
 import type { Homes, PlainDirectory, RenderedPolicy } from './rendering'
 
 export type DirectoryListing = {
-  readonly policies: readonly Pick<RenderedPolicy, 'object' | 'lock' | 'release'>[]
+  readonly policies: readonly Pick<RenderedPolicy, 'object' | 'lock' | 'isShared' | 'release'>[]
   readonly templated: readonly string[]
   readonly homes: Homes
   readonly doubts: readonly string[]

@@ -24,6 +24,8 @@ export type ParsedFiles = {
   readonly manifests: ReadonlyMap<string, RawObject>
   /** Why the text of a policy must not be edited, by `printRef`. */
   readonly locks: ReadonlyMap<string, string>
+  /** The locked policies whose files another deployment reads. */
+  readonly shared: ReadonlySet<string>
   /** The release of each policy that a chart's template renders, by `printRef`. */
   readonly releases: ReadonlyMap<string, PolicyRelease>
   readonly templated: readonly string[]
@@ -54,7 +56,8 @@ export function parsePolicyFiles(
         }
   const [manifests, locks] = [new Map<string, RawObject>(), new Map<string, string>()]
   const releases = new Map<string, PolicyRelease>()
-  for (const { object, lock, release } of policies) {
+  const shared = new Set<string>()
+  for (const { object, lock, isShared, release } of policies) {
     if (scope === 'own' && (namespaceOf(object) ?? namespace) !== namespace) continue
     const key = keyOfObject(object)
     const first = manifests.get(key)?.origin
@@ -64,6 +67,7 @@ export function parsePolicyFiles(
       )
     manifests.set(key, object)
     if (lock !== undefined) locks.set(key, lock)
+    if (isShared) shared.add(key)
     if (release !== undefined) releases.set(key, release)
   }
   const { value: cluster, findings } = buildCluster([...manifests.values()])
@@ -78,6 +82,7 @@ export function parsePolicyFiles(
     cluster,
     manifests,
     locks,
+    shared,
     releases,
     templated,
     homes,

@@ -29,6 +29,8 @@ export type RenderedPolicy = {
   readonly object: RawObject
   readonly source?: RawObject | undefined
   readonly lock?: string | undefined
+  /** Set if the reason is that another deployment reads its file. */
+  readonly isShared?: boolean | undefined
   /** Set if a chart's template renders it. */
   readonly release?: PolicyRelease | undefined
   /** Set if what deploys it would also delete it. */

@@ -24,12 +24,14 @@ export const reviewFindings = {
   },
   'review.opens-widely': {
     severity: 'warning',
-    meaning: 'A change adds a permissive rule or an open namespace. Without a record, that does not affect the status.',
+    meaning:
+      'A change adds an open namespace, or a permissive rule in one without an access file. Without a record, it passes.',
     fix: 'Narrow the rule. To fail such changes, state a guarantee with --never PATTERN.',
   },
   'review.misnamed-decisions': {
     severity: 'warning',
-    meaning: 'A file has nearly the name of the decisions file, and is not read.',
+    meaning:
+      'A file has nearly the name of the decisions file, and is not read, so the namespace is not known to be ready.',
     fix: 'Rename it to portolan-decisions.txt, or move its lines there.',
   },
   'review.opposite-answers': {
@@ -69,7 +71,7 @@ export const reviewFindings = {
   },
   'review.lines-differ': {
     severity: 'warning',
-    meaning: 'The lines of portolan-access.txt and the rules of the policies disagree, as after an edit by hand.',
+    meaning: 'The files contradicted each other before a change, or the two text files of an earlier format disagree.',
     fix: 'Run portolan policy compile, which makes the policies follow the lines.',
   },
   'review.denial-spares': {

@@ -3,7 +3,7 @@
 import type { AccessEnd, AccessSet } from '#policies/access/access'
 import { accessIn } from '#policies/access/access'
 import { accessSides } from '#policies/access/access-line'
-import type { RuleAccess } from '#policies/access/access-of'
+import type { EditablePolicy, RuleAccess } from '#policies/access/access-of'
 import { accessOf } from '#policies/access/access-of'
 import { printAccess } from '#policies/access/access-text'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
@@ -18,6 +18,7 @@ import { accessOfSet, patternOfSet } from '#policies/decisions/denied-sets'
 import { idOfNeed, idsOfNeed } from '#policies/decisions/ids'
 import { sparedAccessOf } from '#policies/decisions/spared-sets'
 import { patternsWith } from '#policies/decisions/stated-patterns'
+import type { Deciding } from '#policies/decisions/stored-ends'
 import { describeExample } from '#policies/items/codes/guarantee-violated'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, podEndsOf } from '#policies/patterns/pattern'
@@ -66,12 +67,21 @@ function isSetAccepted({ acceptances }: Decisions, { id, formerIds = [], accepts
   return digests.includes(undefined) || accepts.every(({ digest }) => digests.includes(digest))
 }
 
+/** The same for the applied `policies` of one namespace, and the copy of the decisions that its default deny carries. */
+export function isAcceptedAsApplied(view: Deciding, policies: readonly EditablePolicy[], found: AdmittedSet): boolean {
+  const title = titleOfDecision({ subject: found.denial })
+  const accepted = view.decisions.all.filter((one) => one.verb === 'accept' && titleOfDecision(one) === title)
+  return accepted.some(({ digest }) => digest === undefined || digest === digestOfRules(view, policies, found))
+}
+
+type AdmittedSet = { readonly denial: Denial; readonly example: Example }
+
 /** Returns a digest of the rules of one namespace that can admit a part of a set. The example has a pod for each of its workloads. */
-function digestOfRules(view: Assessed, namespace: string, denial: Denial, example: Example): string {
+function digestOfRules(view: Deciding, policies: readonly EditablePolicy[], { denial, example }: AdmittedSet): string {
   const set = storedSetOf(view.decisions, denial) ?? accessOfSet(view, denial)
   const hasWorkloads = (rule: RuleAccess): boolean =>
     accessSides.every((side) => rule[side].kind !== 'pods' || selectsPod(rule[side], example[side].of))
-  const rules = accessOf(policiesInFiles(view.workspace, namespace)).filter(
+  const rules = accessOf(policies).filter(
     (rule) => hasWorkloads(rule) && (set === undefined || accessIn(set).some((denied) => mayOverlap(rule, denied))),
   )
   return digestOf([...new Set(rules.map((rule) => `${rule.direction} ${printAccess(rule)}`))].sort())
@@ -115,7 +125,12 @@ function admittedSetItem(view: Assessed, denial: Denial, example: Example): Item
     deniedSet: denial,
     accepts: namespacesInSubject(denial)
       .filter((namespace) => namespace === view.namespace || isHeld(view, namespace))
-      .map((namespace) => ({ namespace, id, subject: title, digest: digestOfRules(view, namespace, denial, example) })),
+      .map((namespace) => ({
+        namespace,
+        id,
+        subject: title,
+        digest: digestOfRules(view, policiesInFiles(view.workspace, namespace), { denial, example }),
+      })),
   }
   if (stated === undefined) return item
   const withdrawal = { ...choice('remove', { kind: 'remove-pattern' }), isSuggested: true }

@@ -25,8 +25,11 @@ import { bypassItems, type DefaultDenyBypassed } from './codes/default-deny-bypa
 import type { DefaultDenyMissing } from './codes/default-deny-missing'
 import { type DnsProxyOffered, dnsProxyItems } from './codes/dns-proxy-offered'
 import { type EntranceDeclared, joinEntrances } from './codes/entrance-declared'
+import type { FilesConflict } from './codes/files-conflict'
+import type { FilesUnchecked } from './codes/files-unchecked'
 import { type GroupOffered, groupItems, withGroupRepair } from './codes/group-offered'
 import { joinMembers, type MembersDenied } from './codes/members-denied'
+import { aliasedNameItems, type NameAliased } from './codes/name-aliased'
 import type { NamespaceOpen } from './codes/namespace-open'
 import { joinSharedServers, type OutsideServer } from './codes/outside-server'
 import { type PolicyRejected, rejectedPolicyItems } from './codes/policy-rejected'
@@ -72,6 +75,8 @@ export type Situation =
   | DefaultDenyMissing
   | DnsProxyOffered
   | EntranceDeclared
+  | FilesConflict
+  | FilesUnchecked
   | PolicyRejected
   | RequestDenied
   | RuleExceeds
@@ -84,6 +89,7 @@ export type Situation =
   | RuleOpen
   | RuleUnused
   | RuleWide
+  | NameAliased
   | NamespaceOpen
   | OutsideServer
   | ServerMoved
@@ -163,7 +169,7 @@ function itemsOfNamespace(view: Assessed, closed: readonly Direction[]): readonl
     ...appliedOpenItems(view, closed),
     ...bypassItems(view, closed),
     ...sharedExceptItems(view),
-    ...[...workloads, ...newReleaseItems(view), ...fragileItems(view)].filter(isUndecided),
+    ...[...workloads, ...newReleaseItems(view), ...aliasedNameItems(view), ...fragileItems(view)].filter(isUndecided),
   ]
 }
 

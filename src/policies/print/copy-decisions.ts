@@ -9,7 +9,8 @@ import { badRequest } from '#diagnosis/context/query-error'
 import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
 import { decisionsAnnotation } from '#objects/model/policy-kinds'
-import type { AccessSet } from '#policies/access/access'
+import type { AccessEnd, AccessSet } from '#policies/access/access'
+import type { LineSide } from '#policies/access/access-line'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { isWithinPattern } from '#policies/patterns/pattern-scope'
@@ -23,13 +24,13 @@ import { printDecision, printGroupLine, printPatternDecision, printWait } from '
 import type { PatternTest } from '#policies/store/exceptions'
 import { asAllowedPattern, exceptionsAmong } from '#policies/store/exceptions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
-import { contextOfStore, isWithinByNames } from '#policies/store/relate-ends'
-import { acceptanceOfSpared, setDenialsOf, sparedLinesOf } from '#policies/store/spared-lines'
+import { contextOfStore, isWithinByNames, relateToPattern } from '#policies/store/relate-ends'
+import { acceptanceOfSpared, setDenialsOf, sparedLinesOf, storedSetOf } from '#policies/store/spared-lines'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { parseInput, storeOf } from '#policies/store/workspace'
 
 /** The copy must be the same with and without the cluster's workloads. Only the lines of an earlier release need them. */
-type Copying = {
+export type Copying = {
   readonly decisions: Decisions
   readonly workspace: Workspace
   readonly inventory?: PodInventory
@@ -46,18 +47,26 @@ export type Copy = {
   readonly lacksDenial: boolean
 }
 
-/**
- * Returns the copy for a namespace. A declined offer is left out, because it changes nothing in a cluster.
- * With `hasEveryGuarantee`, it is the copy of 0.11.0, which has each guarantee that includes the namespace.
- */
-export function copyOf(copying: Copying, namespace: string, input: NamespaceInput, hasEveryGuarantee = false): Copy {
+/** The copy of 0.13.0 has every allowed pattern of the namespace. That of 0.11.0 also has each guarantee that includes it. */
+type CopyForm = 'present' | '0.13.0' | '0.11.0'
+
+/** Returns the copy that a carrier should have. The copy of an earlier release stays until a decision changes it. */
+export function wantedCopyOf(copying: Copying, namespace: string, input: NamespaceInput, written: string): Copy {
+  const copy = copyOf(copying, namespace, input)
+  const isWritten = (form: CopyForm): boolean => hasSameLines(written, copyOf(copying, namespace, input, form).text)
+  const isOlder = written !== '' && !hasSameLines(written, copy.text) && (isWritten('0.13.0') || isWritten('0.11.0'))
+  return isOlder ? { ...copy, text: written } : copy
+}
+
+/** Returns the copy for a namespace. A declined offer is left out, because it changes nothing in a cluster. */
+export function copyOf(copying: Copying, namespace: string, input: NamespaceInput, form: CopyForm = 'present'): Copy {
   const { all, byId, patterns, waits, groups } = copying.decisions
   const ownPatterns = patterns.filter(
     (stated) =>
       stated.verb !== 'except' &&
       !isUnexcepted(copying, stated) &&
       hasEndIn(stated.pattern, namespace) &&
-      (hasEveryGuarantee || !isWatchedElsewhere(copying, stated, namespace)),
+      (form === '0.11.0' || !isWatchedElsewhere(copying, stated, namespace)),
   )
   const guarantees = ownPatterns.filter(({ verb }) => verb === 'deny')
   const exceptions = guarantees.flatMap((guarantee) => copiedExceptionsTo(copying, guarantee))
@@ -87,14 +96,26 @@ export function copyOf(copying: Copying, namespace: string, input: NamespaceInpu
     .flatMap((denial) => sparedLinesOf(copying.decisions, denial, copying.findSet))
     .map((set) => printDecision(acceptanceOfSpared(set)))
   if (guarantees.length + decided.length === 0) return { text: '', omitted: 0, lacksDenial: false }
+  const needed = ownPatterns.filter((one) => form !== 'present' || one.verb === 'deny' || mayBeSpared(copying, one))
   // The ids and the ends of the other lines depend on these.
   const stated = [
-    ...[...ownPatterns, ...exceptions].map(printWithoutReason),
+    ...[...needed, ...exceptions].map(printWithoutReason),
     ...groups
       .filter((group) => matchesGlob(group.namespace, namespace))
       .map((group) => printGroupLine(group, undefined)),
   ]
   return fitLines([...stated, ...spared], decided)
+}
+
+/** Any other allowed pattern changes no alert. In the copy, it would make the merge of an `allow` and a `block` outdate the annotation. */
+function mayBeSpared({ decisions, workspace }: Copying, { pattern }: StatedPattern): boolean {
+  const context = contextOfStore(storeOf(workspace))
+  const meets = (ends: readonly AccessEnd[], side: LineSide): boolean =>
+    ends.some((end) => relateToPattern(context, end, pattern[side], side) !== 'apart')
+  return setDenialsOf(decisions).some((denial) => {
+    const set = storedSetOf(decisions, denial)
+    return set === undefined || (meets(set.clients, 'client') && meets(set.servers, 'server'))
+  })
 }
 
 /**

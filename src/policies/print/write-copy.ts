@@ -1,5 +1,6 @@
 /** Writes the copy of the decisions into the annotation of a default deny. */
 
+import { printRef } from '#base/finding'
 import type { Meta } from '#objects/model/meta'
 import { refOf } from '#objects/model/meta'
 import { decisionsAnnotation } from '#objects/model/policy-kinds'
@@ -15,6 +16,8 @@ export function writeCopy(
   carrier: Meta,
   copy: string,
 ): boolean {
+  // The other cluster would get the decisions of this one.
+  if (view.parsed.shared.has(printRef(refOf(carrier)))) return false
   return editPolicy(view, edits, refOf(carrier), (text, root) =>
     setAnnotation(text, root, decisionsAnnotation, copy || undefined),
   )

@@ -26,7 +26,14 @@ export function namespaceLineOf(
     const [, plain] = /^(.*[a-z])-(?:[2-9]|[1-9]\d)$/.exec(name) ?? []
     return plain === undefined || names.has(plain) ? [] : plain
   })
-  return { name: namespace, ingress: stateOf('ingress'), egress: stateOf('egress'), kind: target.kind, takenNames }
+  return {
+    name: namespace,
+    ingress: stateOf('ingress'),
+    egress: stateOf('egress'),
+    kind: target.kind,
+    takenNames,
+    isUnfinished: stored?.isUnfinished,
+  }
 }
 
 export function hasOwnDefaultDeny(target: ReconcileTarget, direction: Direction): boolean {

@@ -61,7 +61,7 @@ export type ReviewOptions = TeamOptions & {
   readonly now?: Instant | undefined
   /** The present time, against which the dates of trials are checked. */
   readonly clock?: Instant | undefined
-  /** With `unused`, a rule that nothing needs blocks READY. With `new`, new traffic does. */
+  /** With `unused`, a rule that nothing needs blocks READY. New traffic always does. */
   readonly failOn?: readonly ('unused' | 'unapplied' | 'new')[] | undefined
   /** The flags that selected the cluster, each after a space. */
   readonly clusterFlags?: string | undefined

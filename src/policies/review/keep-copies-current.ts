@@ -18,8 +18,8 @@ import { reviewFinding } from '#policies/findings/review-findings'
 import { uncopiedId, uncopiedItems } from '#policies/items/codes/decisions-uncopied'
 import type { Choices } from '#policies/plans/choose-items'
 import { reasonsOf } from '#policies/plans/choose-items'
-import type { Copy } from '#policies/print/copy-decisions'
-import { carrierOf, copyOf, hasSameLines, rejectOverfullCopy } from '#policies/print/copy-decisions'
+import type { Copy, Copying } from '#policies/print/copy-decisions'
+import { carrierOf, copyOf, hasSameLines, rejectOverfullCopy, wantedCopyOf } from '#policies/print/copy-decisions'
 import { writeCopy } from '#policies/print/write-copy'
 import { editPolicies } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -29,7 +29,6 @@ import type { Denial } from '#policies/store/decisions'
 import { isReviewFile } from '#policies/store/decisions'
 import { parseDecisions } from '#policies/store/decisions-text'
 import { decisionsOfWorkspace } from '#policies/store/join-decisions'
-import type { NamespaceInput } from '#policies/store/workspace'
 import { parseInput } from '#policies/store/workspace'
 import type { Outcome } from './close-namespaces'
 
@@ -105,25 +104,14 @@ function copyStateOf(assessment: ClusterAssessment, namespace: string): CopyStat
   const carrier = input && carrierOf(parseInput(namespace, input), namespace)
   if (input === undefined || carrier === undefined) return undefined
   const written = carrier.annotations[decisionsAnnotation] ?? ''
-  const copy = copyInCluster(assessment, namespace, input)
-  const { text } = copy
-  // The copy of 0.11.0 has further guarantees. It stays until a decision changes it.
-  const isOlder =
-    written !== '' &&
-    !hasSameLines(written, text) &&
-    hasSameLines(written, copyInCluster(assessment, namespace, input, true).text)
-  return { namespace, carrier, written, wanted: isOlder ? written : text, copy }
+  const copy = wantedCopyOf(copyingOf(assessment), namespace, input, written)
+  return { namespace, carrier, written, wanted: copy.text, copy }
 }
 
-function copyInCluster(
-  assessment: Deciding & Pick<ClusterAssessment, 'workspace'>,
-  namespace: string,
-  input: NamespaceInput,
-  hasEveryGuarantee = false,
-): Copy {
+function copyingOf(assessment: Deciding & Pick<ClusterAssessment, 'workspace'>): Copying {
   const { decisions, workspace, inventory } = assessment
   const findSet = (denial: Denial): AccessSet | undefined => accessOfSet(assessment, denial)
-  return copyOf({ decisions, workspace, inventory, findSet }, namespace, input, hasEveryGuarantee)
+  return { decisions, workspace, inventory, findSet }
 }
 
 function isEditable({ workspace, judged }: ClusterAssessment, { namespace, carrier, wanted }: CopyState): boolean {
@@ -163,7 +151,7 @@ export function unappliedCopyOf(applied: Cluster, parsed: ParsedFiles, namespace
 /** Warns of a copy that the cluster ignores, and of decisions that do not fit into one. */
 export function copyNotes(view: Assessed): readonly Finding[] {
   const { namespace, input, today, judged } = view
-  const omitted = judged.has(namespace) && !input.isApplied ? copyInCluster(view, namespace, input).omitted : 0
+  const omitted = judged.has(namespace) && !input.isApplied ? copyOf(copyingOf(view), namespace, input).omitted : 0
   if (omitted > 0)
     return [
       reviewFinding('review.cluster-differs', {

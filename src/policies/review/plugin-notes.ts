@@ -3,9 +3,7 @@
 import { type Finding, printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
 import { platformOf } from '#diagnosis/context/platform/detect-platform'
-import { autopathNameOf } from '#diagnosis/dependencies/autopath'
 import { requestRulePolicies } from '#network/cilium/policy/request-rules'
-import { dnsSpecsOf } from '#network/dns/own-nameservers'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Cluster } from '#objects/model/cluster'
 import type { Assessed, NamespaceFiles, NamespacePolicies } from '#policies/assessment/namespace-view'
@@ -18,7 +16,7 @@ export function pluginNotes(
     NamespaceFiles &
     Pick<Assessed, 'context' | 'needs' | 'today' | 'clusterNeeds' | 'standingOf'>,
 ): readonly Finding[] {
-  const { policyIndex, subjects, context, needs, namespace, inventory, endpointOf } = assessed
+  const { policyIndex, subjects, needs, namespace, inventory, endpointOf } = assessed
   const list = (names: readonly string[]): string => joinWithLimit([...new Set(names)].sort(), 3)
   const proxied = requestRulePolicies(assessed.policies)
     .map(printRef)
@@ -38,12 +36,6 @@ export function pluginNotes(
         ({ target }) => `${need.source.title} → ${need.target.title} (like ${target.title})`,
       ),
     )
-  const hidden = needs.flatMap(({ source: { owner, title }, target, hosts = [target.title] }) => {
-    if (lookupsOf === undefined || owner?.namespace !== namespace || target.kind !== 'name') return []
-    const spec = dnsSpecsOf(context.cluster).get(owner.key) ?? { dnsPolicy: 'ClusterFirst' }
-    const dns = { ...spec, hostNetwork: false, namespace }
-    return [...hosts].some((host) => autopathNameOf(context, dns, host)) ? `${title} → ${target.title}` : []
-  })
   return [
     ...limitNotes(assessed),
     exposed.length > 0 &&
@@ -52,8 +44,6 @@ export function pluginNotes(
       `the HTTP or other request rules of ${list(proxied)} were not evaluated, so an allowed connection can still get HTTP 403`,
     cancelled.length > 0 &&
       `a rule for port 53 without DNS rules, such as that of the default deny, cancels the list of allowed lookups in ${list(cancelled)}`,
-    hidden.length > 0 &&
-      `CoreDNS has autopath, so Cilium stores an address under the first name of the search list, and a rule for the name itself never matches. Call the name with a trailing dot, or set ndots: 1, before you apply a rule for ${list(hidden)}`,
     needsAcns(assessed) &&
       'AKS rejects rules for names unless the add-on ACNS has its security features enabled, and the objects do not show that; the dry run tells',
   ].flatMap((message) => (message ? reviewFinding('review.plugin-behavior', { message }) : []))

@@ -37,7 +37,9 @@ import { describeTrial, type TrialReport } from './describe-trial'
 import { unappliedCopyOf } from './keep-copies-current'
 import { blindFindings, objectNotes, reviewNotes, silenceNote } from './review-notes'
 import { type RolloutOrder, rolloutOrderOf } from './rollout'
+import { uncheckedDnsNote } from './unchecked-dns-note'
 import { unmatchedNotes } from './unmatched-notes'
+import { misnamedNotes } from './unread-notes'
 
 export type ReviewStatus = 'ready' | 'not-ready' | 'unknown'
 
@@ -67,7 +69,7 @@ export type NamespaceReport = {
   readonly lacksClusterWide: readonly string[]
   /** Set if `--fail-on unused` makes its unused rules a cause of the status. */
   readonly failsAsUnused: boolean
-  /** The same for `--fail-on new` and its new traffic. */
+  /** Set if new traffic is a cause of the status. */
   readonly failsAsNew: boolean
   readonly leftOut: readonly LeftOutPolicy[]
   /** Set if the files are ready. */
@@ -115,7 +117,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
   const period =
     whole && whole.until >= since ? { ...whole, from: Math.max(whole.from, setting.since ?? 0) } : undefined
   const covered = coveredTimeOf(coverage, period)
-  const blind = blindFindings(view, setting.findings)
+  const blind = [...blindFindings(view, setting.findings), ...uncheckedDnsNote(view), ...misnamedNotes(view)]
   const lacksFlows = period === undefined && !isSilenceAccepted(view)
   const { isUnrecorded = false, unjudged } = outcome
   const statusFor = (some: typeof items): ReviewStatus =>
@@ -126,7 +128,8 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
         )
       : statusOf(
           view,
-          some.filter((item) => !isViolatedBesideFiles(item)),
+          // New traffic works under the files, so it does not hold them back.
+          some.filter((item) => !isViolatedBesideFiles(item) && item.newTraffic === undefined),
           setting,
           blind.length > 0 || lacksFlows,
         )
@@ -150,7 +153,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
   const isIgnored = setting.isStarted && enforcement.answer === 'no'
   const failsAsUnapplied = setting.failOn?.includes('unapplied') === true && (isIgnored || unapplied?.length !== 0)
   const isViolated = items.some(isViolatedBesideFiles)
-  const failsAsNew = setting.failOn?.includes('new') === true && items.some(({ newTraffic }) => newTraffic)
+  const failsAsNew = items.some(({ newTraffic }) => newTraffic)
   return {
     status:
       isViolated || failsAsNew || (failsAsUnapplied && isIgnored)

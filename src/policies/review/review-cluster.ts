@@ -37,6 +37,7 @@ import { keepClusterClosed } from './keep-cluster-closed'
 import { keepCopiesCurrent } from './keep-copies-current'
 import { consultOtherCluster } from './like/consult-other-cluster'
 import type { OtherFiles } from './like/other-cluster'
+import { markUnfinished } from './mark-unfinished'
 import { namespacesToStart } from './namespaces-to-start'
 import { ownPartOf } from './own-part'
 import { expandAnswers, hasTableIds } from './questions/expand-answers'
@@ -45,6 +46,7 @@ import { chooseUnused, removesUnused, type UnusedRemoval, withUnusedIds } from '
 import { replacingChartPolicies } from './replace-chart-policies'
 import { type NamespaceReport, type ReportSetting, reportNamespace } from './report-namespace'
 import { rejectUnknownTeam } from './team-sheet'
+import { withCheck } from './with-check'
 import { withSetLines } from './with-set-lines'
 
 export type ClusterRequest = ReviewOptions & {
@@ -108,7 +110,9 @@ export function queryReviewer(context: Context, request: ClusterRequest, directo
         }
         const given = { ...request, ...choices, inputOf: filesOf, assess, findings, applied: context }
         const decide = (setting: ClusterSetting): ClusterReview =>
-          namespace === undefined ? reviewAll(evidence, setting) : reviewOne(evidence, setting, namespace)
+          markUnfinished(
+            namespace === undefined ? reviewAll(evidence, setting) : reviewOne(evidence, setting, namespace),
+          )
         const review = (setting: ClusterSetting): ClusterReview => {
           if (other === undefined) return decide(setting)
           const decided = decide(other.resolveOffers(setting))
@@ -176,7 +180,9 @@ function decideFiles(
   setting: ClusterSetting,
   decide: (files: ClusterAssessment, setting: ClusterSetting) => Outcome,
 ): Outcome {
-  return withSetLines(given, setting, (files) => decideChoices(files, setting, decide))
+  return withCheck(given.workspace, setting, () =>
+    withSetLines(given, setting, (files) => decideChoices(files, setting, decide)),
+  )
 }
 
 /** Runs `decide`, and brings the copies of the decisions up to date. */

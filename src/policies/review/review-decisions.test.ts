@@ -184,7 +184,8 @@ test('accepting a job that declares nothing opens nothing, and its first call is
   review.run({ allow: ['usual'] })
   expect(review.run({ allow: [review.id('CronJob pay/settle')] })).toMatchObject({
     status: 'ready',
-    written: ['portolan-decisions.txt', 'zz-pay.default-deny-ingress.networkpolicy.yaml'],
+    // The namespace is no longer unfinished.
+    written: ['portolan-access.txt', 'portolan-decisions.txt', 'zz-pay.default-deny-ingress.networkpolicy.yaml'],
   })
   review.setting.flows.push(...call('settle', 'db', 5432, day(23)))
   expect(review.list()).toEqual(['denied pay/settle → pay/db:5432'])

@@ -104,14 +104,14 @@ test('--allow all takes a connection that has worked since its refusals, and not
 })
 
 test.each([
-  ['every port for another namespace', 'other', '', 1],
-  ['a connection that the user denied', 'lab', ', ports: [{port: 80}]', 1],
-  ['one port for another client', 'other', ', ports: [{port: 80}]', 0],
-])('an applied policy that the files lack admits %s', (_, namespace, ports, count) => {
+  ['every port for another namespace', 'other', ''],
+  ['a connection that the user denied', 'lab', ', ports: [{port: 80}]'],
+  ['one port for another client', 'other', ', ports: [{port: 80}]'],
+])('an applied policy that the files lack admits %s', (_, namespace, ports) => {
   const review = closedFor(9000, objectsWith('api', 9000), [...daily(9000, 10, 20), ...call('lab/notebook', 'api', 80)])
   review.run({ deny: [review.id('notebook')] })
   const peer = `{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ${namespace}}}}`
   review.setting.objects += `---\n${policy('extra', `podSelector: {}\ningress: [{from: [${peer}]${ports}}]`)}`
-  expect(review.list()).toEqual(Array(count).fill('open the applied NetworkPolicy pay/extra bypasses the default deny'))
+  expect(review.list()).toEqual(['open the applied NetworkPolicy pay/extra bypasses the default deny'])
   expect(review.list({ allow: review.run().items.map(({ id }) => id) })).toEqual([])
 })

@@ -37,13 +37,12 @@ import type { Outcome, ReviewOptions } from './close-namespaces'
 import { earlyCallNotes } from './early-call-notes'
 import { idleConnectionNote } from './idle-connection-note'
 import { copyNotes } from './keep-copies-current'
-import { disagreementNotes } from './line-notes'
+import { unlistedWaitNotes } from './line-notes'
 import { missingNamesNote } from './missing-names-note'
 import { oppositeAnswerNotes } from './opposite-answer-notes'
 import { passageNotes } from './passage-notes'
 import { pluginNotes } from './plugin-notes'
 import { testedNotes } from './tested-notes'
-import { uncheckedDnsNote } from './unchecked-dns-note'
 import { undeclaredPortNotes } from './undeclared-port-notes'
 import { unreadNotes } from './unread-notes'
 import { unrecordedEventNotes } from './unrecorded-event-notes'
@@ -98,7 +97,7 @@ export function reviewNotes(
     ...passageNotes(assessed),
     ...copyNotes(assessed),
     ...oppositeAnswerNotes(assessed),
-    ...disagreementNotes(outcome.edited, assessed),
+    ...unlistedWaitNotes(assessed),
     ...deletedClients(assessed),
     ...unreadNotes(assessed),
     ...chartTemplateNote(outcome.edited, assessed),
@@ -115,7 +114,6 @@ export function reviewNotes(
     ...(outcome.isUnrecorded ? [] : unrecordedEventNotes(assessed)),
     ...pluginNotes(assessed),
     ...earlyCallNotes(assessed),
-    ...uncheckedDnsNote(assessed),
     ...missingNamesNote(assessed),
     ...idleConnectionNote(assessed),
     ...auditModeNotes(assessed),

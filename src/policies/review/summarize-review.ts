@@ -44,6 +44,8 @@ export type Review = {
   readonly exposure: { readonly applied: Exposure; readonly files: Exposure }
   /** Set if the input shows no running workload, so that `exposure` counts nothing. */
   readonly lacksWorkloads?: true
+  /** Set if the input lacks the cluster's objects, so that `exposure.applied` assumes that it has no policy. */
+  readonly lacksObjects?: true
   readonly summary: Summary
   /** Those with the topic `optional` do not affect the status. */
   readonly questions: readonly Question[]
@@ -60,6 +62,8 @@ export type Summary = {
   readonly stillBlocked: readonly string[]
   /** The open connections that the files allow, and that fail if they reconnect before the files are applied. */
   readonly stillOpen?: readonly string[]
+  /** Without the cluster's objects: the connections that the network plugin has recently dropped. */
+  readonly dropped?: readonly string[]
   /** Each denial of the user, with what the files do to its connection. */
   readonly denials: readonly CheckedDenial[]
   readonly wide: readonly WideAccess[]
@@ -91,6 +95,9 @@ export function summarizeReview(review: ClusterReview): Review {
   const stillOpen = [...clusterNeeds.all.values()]
     .filter((need) => failsOnReconnect(assessment, need) && standingOf(need) === 'allowed')
     .map(needTitle)
+  const dropped = [...(assessment.context.hasObjects ? [] : clusterNeeds.all.values())]
+    .filter((need) => need.facts.some(({ mayBeDenied, lastSeen }) => mayBeDenied && lastSeen >= assessment.since))
+    .map(needTitle)
   const openStart = closing.some(({ directions }) => directions.length > 0)
     ? openStartOf(assessment.context)
     : undefined
@@ -109,8 +116,10 @@ export function summarizeReview(review: ClusterReview): Review {
       files,
     },
     ...(!canMeasureExposure(assessment) && { lacksWorkloads: true }),
+    ...(!assessment.context.hasObjects && { lacksObjects: true }),
     summary: {
       ...(origin?.kind === 'broker' && { broker: origin.name }),
+      ...(dropped.length > 0 && { dropped }),
       ...(stillOpen.length > 0 && { stillOpen }),
       stopping: findStoppingTraffic(
         assessment,

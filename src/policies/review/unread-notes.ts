@@ -42,14 +42,18 @@ export function unreadNotes(
     describeBorrowedDefaultDeny(assessed),
   ]
   return [
-    ...(assessed.input.misnamedDecisions ?? []).map((path) =>
-      reviewFinding('review.misnamed-decisions', {
-        message: `${path} is not read, so its decisions do not apply; name it ${decisionsFile}`,
-      }),
-    ),
     ...ownerLabelNote(assessed),
     ...messages.flatMap((message) => (message ? reviewFinding('review.not-read', { message }) : [])),
   ]
+}
+
+/** Such a file can have guarantees, which the review has then not tested. */
+export function misnamedNotes({ input }: Pick<Assessed, 'input'>): readonly Finding[] {
+  return (input.misnamedDecisions ?? []).map((path) =>
+    reviewFinding('review.misnamed-decisions', {
+      message: `${path} is not read, so its decisions do not apply; name it ${decisionsFile}`,
+    }),
+  )
 }
 
 function describeBorrowedDefaultDeny(

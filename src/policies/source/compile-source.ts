@@ -39,14 +39,14 @@ import {
 } from './check-new-lines'
 import { completePlatforms, warningsOfPlatforms } from './complete-platform'
 import { convertNamespaces, olderNamespacesAmong, rejectEarlierEdits } from './convert-files'
-import { defineWords, warningsOfWorkloads } from './define-words'
+import { defineWords } from './define-words'
 import type { LinesOutcome, LineWarning } from './lines-report'
 import { emptyReport, reportOf, warningsOfWrite } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { verdictOf } from './lines-setting'
 import { resolveTypedLines } from './resolve-lines'
 import type { NamespaceWrite } from './write-lines'
-import { withCurrentCopies, writeLines } from './write-lines'
+import { warningsOfCopies, withCurrentCopies, writeLines } from './write-lines'
 
 /** It throws a `QueryError` for a bad line, and for a rule of which it cannot tell whether a person has added it. */
 export function compileSource(given: Workspace, setting: LinesSetting, { storesRemovals = true } = {}): LinesOutcome {
@@ -75,9 +75,9 @@ export function compileSource(given: Workspace, setting: LinesSetting, { storesR
   const verdict = verdictOf(setting, workspace, { kind: 'directory', added: patterns, denied: typedDenialsOf(defined) })
   const warnings = [
     ...resolved.warnings,
-    ...warningsOfWorkloads(workspace, setting),
     ...warningsOfPlatforms(given, completed),
     ...inexpressibleWarnings(defined, compared),
+    ...warningsOfCopies(workspace, names),
     ...warningsOfWrite(given, workspace),
   ]
   const report = { ...reportOf(verdict, warnings), ...describeDifferences(defined, compared) }

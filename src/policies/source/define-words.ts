@@ -5,7 +5,6 @@ import { isGlob } from '#base/glob'
 import { badRequest } from '#diagnosis/context/query-error'
 import { canHaveName } from '#objects/model/name-policy'
 import { undefinedWordsOf } from '#policies/check/check-rules'
-import { differenceOf } from '#policies/check/compare-workloads'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
@@ -14,7 +13,6 @@ import type { StoredRow } from '#policies/store/access-file'
 import { accessFormat } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
-import { accessPathOf } from '#policies/store/decisions'
 import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { EndWord } from '#policies/store/lines/end-word'
 import { maxListedPorts } from '#policies/store/lines/expand-stated'
@@ -24,8 +22,7 @@ import type { WorkloadTable } from '#policies/store/lines/workload-line'
 import type { MoveSetting } from '#policies/store/move-decisions'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { accessFileOf, storeOf, withStoredFiles } from '#policies/store/workspace'
-import type { LineWarning } from './lines-report'
+import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { KnownCluster, LinesSetting } from './lines-setting'
 import { knownClusterOf } from './lines-setting'
 
@@ -47,17 +44,6 @@ export function defineWords(
       : withDefinitions(workspace, file, undefinedRows, setting)
   })
   return withStoredFiles(workspace, files)
-}
-
-/** Returns the workloads whose own directory has other labels than the objects. */
-export function warningsOfWorkloads(workspace: Workspace, setting: LinesSetting): readonly LineWarning[] {
-  if (setting.objects === undefined) return []
-  const { findWorkloads } = knownClusterOf(setting, workspace)
-  return [...workloadsOfStore(storeOf(workspace)).values()].flat().flatMap((line) => {
-    const present = findWorkloads(line.namespace, line.name).find(({ kind }) => kind === line.kind)
-    const file = accessFileOf(workspace, line.namespace)
-    return present === undefined || file === undefined ? [] : differenceOf(line, present, accessPathOf(file.path))
-  })
 }
 
 function withDefinitions(

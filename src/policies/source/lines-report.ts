@@ -1,6 +1,6 @@
 /** The result of `policy compile`, `policy allow` and `policy block`, as one serializable value. */
 
-import type { FilesVerdict, LabelsDiffer, LineDoubt, LineNote, RuleChanges } from '#policies/check/verdict'
+import type { FilesVerdict, LineDoubt, LineNote, RuleChanges } from '#policies/check/verdict'
 import { filesWithLostComments } from '#policies/print/own-notes'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -20,7 +20,6 @@ export type LinesReport = RuleChanges &
 export type LineWarning =
   | LineDoubt
   | LineNote
-  | LabelsDiffer
   | { readonly kind: 'inexpressible'; readonly policy: string; readonly place: string }
   /** A typed pattern had the name, the address or the port of a Service, or the address of a pod. */
   | { readonly kind: 'resolved'; readonly typed: string; readonly meant: string }
@@ -36,6 +35,8 @@ export type LineWarning =
   | { readonly kind: 'call-refused'; readonly call: string; readonly problem: string }
   /** These had no rule left. */
   | { readonly kind: 'policies-deleted'; readonly policies: readonly string[] }
+  /** Another cluster shares the default deny of a namespace, so its annotation lacks the decisions of this one. */
+  | { readonly kind: 'copy-shared'; readonly namespace: string }
   /** The write has converted these files to the present format. */
   | { readonly kind: 'converted'; readonly paths: readonly string[] }
 

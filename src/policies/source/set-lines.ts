@@ -18,7 +18,6 @@ import { isConverted, policiesInFiles, storeOf } from '#policies/store/workspace
 import { allowLines } from './allow-lines'
 import { completePlatforms } from './complete-platform'
 import { convertNamespaces, olderNamespacesAmong } from './convert-files'
-import { warningsOfWorkloads } from './define-words'
 import type { LinesOutcome, LinesReport } from './lines-report'
 import { reportOf, warningsOfWrite } from './lines-report'
 import type { LinesSetting } from './lines-setting'
@@ -26,7 +25,7 @@ import { verdictOf } from './lines-setting'
 import { resolutionOf, resolveArguments } from './resolve-lines'
 import type { LinesChoice } from './type-row'
 import { withdrawLines } from './withdraw-lines'
-import { withCurrentCopies } from './write-lines'
+import { warningsOfCopies, withCurrentCopies } from './write-lines'
 
 /** It throws a `QueryError` for a mistake, and for a connection that a guarantee may forbid. */
 export function setLines(given: Workspace, typed: LinesChoice, setting: LinesSetting): LinesOutcome {
@@ -56,7 +55,7 @@ export function setLines(given: Workspace, typed: LinesChoice, setting: LinesSet
   const warnings = [
     ...resolutionOf(typed.pattern, pattern),
     ...change.warnings,
-    ...warningsOfWorkloads(workspace, setting),
+    ...warningsOfCopies(workspace, namespaces),
     ...warningsOfWrite(given, workspace),
   ]
   const report = { ...reportOf(verdict, warnings), ...changed }

@@ -11,7 +11,7 @@ import { allowedBy } from '#policies/access/access-line'
 import { printAccess } from '#policies/access/access-text'
 import { gate } from '#policies/final/gate'
 import { findAdmittedDenial } from '#policies/final/gate-denials'
-import { carrierOf, copyOf, hasSameLines, rejectOverfullCopy } from '#policies/print/copy-decisions'
+import { carrierOf, hasSameLines, rejectOverfullCopy, wantedCopyOf } from '#policies/print/copy-decisions'
 import { writeCopy } from '#policies/print/write-copy'
 import type { Edits } from '#policies/reconcile/edit-policy'
 import { editPolicies, rejectTemplates } from '#policies/reconcile/edit-workspace'
@@ -28,6 +28,7 @@ import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { parseInput, policiesInFiles, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { keepingDecisions } from './define-words'
+import type { LineWarning } from './lines-report'
 
 export type NamespaceWrite = {
   readonly namespace: string
@@ -108,15 +109,21 @@ function outdatedCopiesOf(
       const carrier = input && carrierOf(parseInput(namespace, input), namespace)
       if (input === undefined || carrier === undefined) return []
       const written = carrier.annotations[decisionsAnnotation] ?? ''
-      const copy = copyOf(copying, namespace, input)
+      const copy = wantedCopyOf(copying, namespace, input, written)
       rejectOverfullCopy(namespace, copy)
       const { text } = copy
-      // The copy of 0.11.0 has further guarantees. It stays until a decision changes it.
-      const isCurrent =
-        hasSameLines(written, text) || hasSameLines(written, copyOf(copying, namespace, input, true).text)
-      return isCurrent ? [] : [[namespace, { carrier, text }] as const]
+      return hasSameLines(written, text) ? [] : [[namespace, { carrier, text }] as const]
     }),
   )
+}
+
+/** Returns a warning for each default deny that a write has left with other decisions, as it does with one that clusters share. */
+export function warningsOfCopies(workspace: Workspace, namespaces: readonly string[]): readonly LineWarning[] {
+  const withShared = namespaces.filter((name) => {
+    const input = workspace.get(name)
+    return input !== undefined && parseInput(name, input).shared.size > 0
+  })
+  return [...outdatedCopiesOf(workspace, withShared).keys()].map((namespace) => ({ kind: 'copy-shared', namespace }))
 }
 
 export function withCurrentCopies(workspace: Workspace, namespaces: readonly string[]): Workspace {

@@ -4,6 +4,7 @@ import { distinctValues } from '#base/distinct-values'
 import { undefinedOnError } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
+import { accessFile } from '#policies/access/access-line'
 import type { LineUncompiled } from '#policies/change/codes/line-uncompiled'
 import type { ChangedDecision, ChangeReview } from '#policies/change/review-change'
 import type { ChangeSummary } from '#policies/change/summarize-change'
@@ -37,9 +38,8 @@ export function wordOneEnded({ oneEnded = [] }: ChangeSummary): readonly string[
   )
 }
 
-export function wordUncompiled({ opened, closed, defaultDenies, undefinedLines, oneEnded }: LineUncompiled): {
-  readonly facts: readonly FactLine[]
-} {
+export function wordUncompiled(situation: LineUncompiled): { readonly facts: readonly FactLine[] } {
+  const { opened, closed, defaultDenies, undefinedLines, unlisted, oneEnded } = situation
   const linesOf = (texts: readonly string[], problem: string): readonly FactLine[] =>
     texts.length === 0 ? [] : [{ label: 'Why', text: `${joinWithLimit(texts, 5)}: ${problem}` }]
   const facts = [
@@ -47,11 +47,10 @@ export function wordUncompiled({ opened, closed, defaultDenies, undefinedLines, 
     ...linesOf(closed, 'no line allows this any more, and a rule still does'),
     ...linesOf(defaultDenies, 'the namespace line has this default deny, and no policy does'),
     ...linesOf(undefinedLines, 'this line has no rules yet'),
+    ...linesOf(unlisted, `a policy of Portolan's has this rule, and ${accessFile} lacks this line`),
     ...linesOf(oneEnded, 'a line allows this at one end, and the other end denies it'),
   ]
-  return {
-    facts: facts.length > 0 ? facts : [{ label: 'Why', text: 'a line or a group has changed, and its rules have not' }],
-  }
+  return { facts }
 }
 
 export function layOutLineSteps({ items, summary }: ChangeReview, directory = 'DIR'): readonly Block[] {
@@ -72,11 +71,11 @@ export function layOutLineSteps({ items, summary }: ChangeReview, directory = 'D
       commands: [shellCommand`portolan policy allow ${client} ${server} ${directory}`],
     }),
   )
-  const needsCompiling = items.some(({ facts: [fact] }) => fact.kind === 'line-uncompiled' && !isOnlyOneEnded(fact))
+  const needsCompiling = items.some(({ facts: [fact] }) => fact.kind === 'line-uncompiled' && canBeCompiled(fact))
   return [...(needsCompiling ? [compiling] : []), ...allowing]
 }
 
-/** `policy compile` cannot repair such lines, because each directory consents for its own end. */
-function isOnlyOneEnded({ opened, closed, defaultDenies, undefinedLines, oneEnded }: LineUncompiled): boolean {
-  return oneEnded.length > 0 && [opened, closed, defaultDenies, undefinedLines].every(({ length }) => length === 0)
+/** `policy compile` adds no line: neither that of an added rule, nor that of an end which has not consented. */
+function canBeCompiled({ opened, closed, defaultDenies, undefinedLines }: LineUncompiled): boolean {
+  return [opened, closed, defaultDenies, undefinedLines].some(({ length }) => length > 0)
 }

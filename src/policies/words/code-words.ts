@@ -11,6 +11,7 @@ import { wordExceedingRule, wordReplacedClient, wordReplacedWorkload } from './a
 import { wordNotUnderstood } from './account-words'
 import { wordContradiction, wordRefusedStart } from './breach-words'
 import { wordUncompiled } from './changed-line-words'
+import { wordFilesConflict, wordFilesUnchecked } from './conflict-words'
 import { wordRemovedDenyPolicies } from './deny-words'
 import { wordUnreadSource } from './download-words'
 import { note } from './fact-words'
@@ -31,6 +32,7 @@ import {
   wordViolation,
 } from './pattern-words'
 import { counted, dayOf, firstLines } from './phrases'
+import { wordAliasedName, wordSharedExcept } from './plugin-fault-words'
 import { wordRejectedPolicy } from './rejection-words'
 import { wordDeniedRequests } from './request-words'
 
@@ -190,13 +192,8 @@ const wordings: Wordings = {
     facts: [why(wordFragility(labels, peer))],
     accepting: 'Keep the rule as it is. The connection works now, and fails after such a change.',
   }),
-  'rule-except': () => ({
-    facts: [
-      why(
-        "AWS's network policy agent also closes the excepted addresses in the other rules of these pods, such as a rule for DNS or a trial",
-      ),
-    ],
-  }),
+  'name-aliased': wordAliasedName,
+  'rule-except': wordSharedExcept,
   'workload-left-open': () => ({
     facts: [why('these rules let it call other workloads on every port, and let them call it')],
     accepting: 'Keep the rules. They go on allowing every port.',
@@ -276,6 +273,8 @@ const wordings: Wordings = {
   }),
   'deny-policy-removed': wordRemovedDenyPolicies,
   'line-uncompiled': wordUncompiled,
+  'files-conflict': wordFilesConflict,
+  'files-unchecked': wordFilesUnchecked,
   'denial-lost': ({ denials }) => ({
     facts: [
       why(`the review no longer reads that file, in which you blocked ${joinWithLimit(denials, 3)}`),

@@ -11,7 +11,21 @@ import type {
   WayFails,
   WrongEnd,
 } from '#policies/check/verdict'
+import type { FilesConflict } from '#policies/items/codes/files-conflict'
+import type { FilesUnchecked } from '#policies/items/codes/files-unchecked'
 import { decisionsFile } from '#policies/store/decisions'
+import type { FactLine } from './layout'
+import { firstLines } from './phrases'
+
+export function wordFilesConflict({ conflicts }: FilesConflict): { readonly facts: readonly FactLine[] } {
+  const causes = firstLines(conflicts.flatMap(wordConflict), 5).map((text) => ({ label: 'Why', text }))
+  const needsCompiling = conflicts.some(({ kind }) => kind === 'rules-differ')
+  return { facts: [...causes, ...(needsCompiling ? [{ label: 'Fix', text: 'run portolan policy compile' }] : [])] }
+}
+
+export function wordFilesUnchecked({ doubts }: FilesUnchecked): { readonly facts: readonly FactLine[] } {
+  return { facts: firstLines([...new Set(doubts.flatMap(wordDoubt))], 5).map((text) => ({ label: 'Why', text })) }
+}
 
 export function wordConflict(conflict: LineConflict): readonly string[] {
   switch (conflict.kind) {
@@ -19,6 +33,11 @@ export function wordConflict(conflict: LineConflict): readonly string[] {
       return wordLabels(conflict)
     case 'rules-differ':
       return wordDifferences(conflict)
+    case 'unfinished':
+      return [
+        `No review of ${conflict.namespace} has been READY, so its default deny can cut connections that nobody has decided.`,
+        'Finish it with portolan policy review. Until then, only a trial deploys it.',
+      ]
     case 'rule-stays':
       return [
         `No line has ${conflict.connection.join(' → ')} any more, but ${conflict.policy} still admits it.`,
@@ -83,6 +102,7 @@ export const forwardingFix =
 
 function wordWrongEnd({ verb, cause, connection, meant, line }: WrongEnd): string {
   const effect = `The line${line === undefined ? '' : ` at ${line}`} ${verb === 'allow' ? 'opens' : 'blocks'} nothing`
+  if (cause === 'moved') return `${effect}, because the Service that led to ${connection[1]} now leads to ${meant[1]}.`
   return cause === 'service'
     ? `${effect} for a call to the Service at ${connection[1]}, because policies see that call as ${meant.join(' → ')}.`
     : `${effect}, because the server has the port of ${connection[1]} only as ${meant[1]}.`

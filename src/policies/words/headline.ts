@@ -54,7 +54,6 @@ function wordClosed(reports: readonly NamespaceReport[], isPending: boolean): st
   const closed = isAssumed ? 'closed if the network plugin enforces the policies' : 'closed'
   if (isPending)
     return isAssumed ? `${closed}. These files can be applied.` : `${closed}, and these files can be applied.`
-  if (reports.some(({ items }) => items.some(isNewTraffic))) return `${closed}.`
   return isAssumed ? `${closed}. Nothing is left to decide.` : `${closed}, and nothing is left to decide.`
 }
 
@@ -85,12 +84,21 @@ function wordStatus(review: Review, items: readonly AnyItem[], unit: CountedUnit
       ...(stillBlocked.length === 0 ? [] : [`Applying the files also unblocks ${joinWithLimit(stillBlocked, 2)}.`]),
       ...reconnecting,
     ]
+  if (status === 'not-started' && review.lacksObjects)
+    return [
+      ...(summary.dropped ? [`Policies have blocked ${counted(summary.dropped.length, 'recorded connection')}.`] : []),
+      "No namespace is being closed, and the cluster's policies were not read.",
+    ]
   if (status === 'not-started') return [...outage, wordProgress(reports)]
   const shared = only?.sharedItems.length ? [`Another namespace lists ${joinWithLimit(only.sharedItems, 5)}.`] : []
   const causes = [
     ...wordUnrendered(review),
     ...wordLackedClusterWide(review),
-    ...countItems(review, items, unit),
+    ...countItems(
+      review,
+      items.filter((item) => !isNewTraffic(item)),
+      unit,
+    ),
     ...shared,
   ]
   if (causes.length === 0 && failsOnlyAsNew(review)) return [...outage, wordProgress(reports)]

@@ -23,7 +23,14 @@ import {
 import { listedItems } from './lay-out-review'
 import { layOutExposure, wordRecord } from './lay-out-summary'
 import { type Block, field } from './layout'
-import { newTrafficHeading, newTrafficHint, newTrafficOf, wordAdmittingRules, wordNewAmount } from './new-traffic-words'
+import {
+  isNewTraffic,
+  newTrafficHeading,
+  newTrafficHint,
+  newTrafficOf,
+  wordAdmittingRules,
+  wordNewAmount,
+} from './new-traffic-words'
 import { counted, firstLines } from './phrases'
 import { riskWords, verdictBlock, withReason, wordBaselines, wordFinding, wordWideAccess } from './summary-words'
 
@@ -33,7 +40,9 @@ export function layOutAuditReport(review: Review, audit: Audit, facts?: ReportFa
     verdictBlock(review.status, wordHeadline(review, items)),
     ...(facts ? layOutReportHead(review, facts) : []),
     ...layOutGuaranteeEvidence(review, audit),
-    ...layOutOpenItems(items.filter((item) => isBlocking(item) || failsAsUnused(review, item))),
+    ...layOutOpenItems(
+      items.filter((item) => (isBlocking(item) && !isNewTraffic(item)) || failsAsUnused(review, item)),
+    ),
     ...table(
       `${newTrafficHeading} (${newTrafficHint})`,
       ['ID', 'Connection', 'Traffic', 'Admitted by'],

@@ -166,6 +166,8 @@ function wordWarning(
       ]
     case 'way-fails':
       return [wordFailingWay(warning)]
+    case 'unfinished':
+      return wordConflict(warning)
     case 'half':
       return wordConflict(warning.conflict)
     case 'end-absent':
@@ -198,6 +200,11 @@ function wordWarning(
       return [
         `${joinWithLimit(warning.policies, 3)} had no rule left. policy apply deletes such a policy from the cluster, and kubectl apply does not.`,
       ]
+    case 'copy-shared':
+      return [
+        `Another cluster shares the default deny of ${warning.namespace}, so it does not carry this cluster's decisions, and they raise no alert.`,
+        "For the alerts, move the default deny into each cluster's directory.",
+      ]
     case 'comments-dropped':
       return [wordLostComments(warning.paths)]
     default:
@@ -219,14 +226,14 @@ export function wordConversion(paths: readonly string[], lacksCodeOwner: boolean
 }
 
 function layOutNextStep(
-  { status, conflicts, defaultDenies }: LinesReport,
+  { status, conflicts, warnings, defaultDenies }: LinesReport,
   { action, paths, compileCommand, deployment }: LinesLayout,
 ): readonly Block[] {
   if (action.kind === 'check')
     return status === 'ready' || paths.length === 0
       ? []
       : [{ kind: 'commands', label: 'Next', intro: 'Make the policies follow the lines:', commands: [compileCommand] }]
-  if (paths.length === 0 || conflicts.length > 0) return []
+  if (paths.length === 0 || conflicts.length > 0 || warnings.some(({ kind }) => kind === 'unfinished')) return []
   if (defaultDenies.length > 0)
     return field('Next', [
       'Commit the files. A new default deny blocks every connection without a line, so check recorded traffic with portolan policy review first.',

@@ -1,7 +1,7 @@
 /** Lays out the cards of questions for a terminal or Markdown. */
 
 import { joinWithLimit } from '#base/text'
-import { isAboutNewTraffic, itemsOf, type Question } from '#policies/review/questions/question'
+import { itemsOf, type Question } from '#policies/review/questions/question'
 import { sectionHeadings } from '#wire/review-sections'
 import { wordUsualRows } from './lay-out-items'
 import type { Block, ChoiceLine, FactLine, ItemBlock } from './layout'
@@ -15,7 +15,7 @@ export const movingHeading = 'Servers that can move'
 
 function topicHeadingOf(question: Question): string {
   const { topic, section } = question
-  if (isAboutNewTraffic(question)) return newTrafficHeading
+  if (topic === 'new-traffic') return newTrafficHeading
   if (topic === 'moving-servers') return movingHeading
   return topic === 'like' ? likeHeading : sectionHeadings[section]
 }

@@ -86,7 +86,9 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
       ? layOutDailySummary(review, brief?.counted ?? [], countStandingWarnings(review))
       : [...layOutExposure(review), gap, ...layOutSummaryFields(review, { isWide: layout.isWide, namesFlags: true })]),
     gap,
-    ...(layout.recordingAdvice ? field('Next', [layout.recordingAdvice]) : layOutNextStep(items, layout)),
+    ...(layout.recordingAdvice
+      ? field('Next', [layout.recordingAdvice])
+      : layOutNextStep(layout.isBrief ? items.filter((item) => !isNewTraffic(item)) : items, layout)),
     ...(items.some(isOpenConnection) ? layOutLikeAdvice(layout.closedSiblings ?? []) : []),
     ...(review.status === 'not-started' && !layout.recordingAdvice
       ? field('Next', ['To close a namespace, review a directory with --start NAMESPACE or --start all.'])
@@ -158,7 +160,7 @@ function layOutBriefly(
   all: readonly PlacedItem[],
   layout: ReviewLayout & { readonly isDaily: boolean },
 ): BriefItems {
-  const questions = review.questions.filter(({ topic }) => topic !== 'optional')
+  const questions = review.questions.filter(({ topic }) => topic !== 'optional' && topic !== 'new-traffic')
   const placed = all.filter(({ item }) => !isNewTraffic(item))
   const news = layOutNewTraffic(itemsIn(all), layout.command)
   const withNews = (some: readonly PlacedItem[]): readonly Block[] => {

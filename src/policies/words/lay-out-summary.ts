@@ -26,7 +26,16 @@ export function layOutExposure(review: Review): readonly Block[] {
   const { applied, files } = review.exposure
   const differs = applied.pairs !== files.pairs || applied.internetClients !== files.internetClients
   const heading = review.summary.stopping.undecided.length === 0 ? 'with these policies' : 'with the rules so far'
+  if (review.lacksObjects) return comparesFiles(review) ? [exposureTable([[heading, files]])] : []
   return [exposureTable([['now', applied], ...(comparesFiles(review) && differs ? [[heading, files] as const] : [])])]
+}
+
+function wordDropped({ dropped }: Review['summary']): readonly string[] {
+  if (dropped === undefined) return []
+  return [
+    `Policies of the cluster have blocked ${joinWithLimit(dropped, 3)}.`,
+    "To read those policies, add the cluster's objects with --context or --from.",
+  ]
 }
 
 /** Lays out the summary of a review. Without `namesFlags`, the lines are for a reader who has no command line. */
@@ -50,6 +59,7 @@ export function layOutSummaryFields(
   return [
     ...field('Recorded', wordRecord(review)),
     ...field('Blocked', wordStillBlocked(summary, maxLines)),
+    ...field('Dropped', wordDropped(summary)),
     ...field('Will stop', compares ? wordStopping(review, maxLines) : []),
     ...layOutDenials(summary.denials, maxLines),
     ...field('Waiting', wordWaits(review, maxLines, namesFlags)),

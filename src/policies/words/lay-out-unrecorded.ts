@@ -99,6 +99,7 @@ function wordProblems(items: readonly AnyItem[]): readonly string[] {
     cut > 0 && `${counted(cut, 'declared connection is', 'declared connections are')} denied${example}.`,
     admitted > 0 && `The rules admit ${counted(admitted, 'connection')} that you blocked.`,
     open > 0 && `${counted(open, 'rule is', 'rules are')} open.`,
+    withCode('files-conflict').length > 0 && 'The files contradict each other.',
     rejected > 0 && `The network plugin rejects ${counted(rejected, 'policy', 'policies')}.`,
   ].filter((text) => text !== false)
 }

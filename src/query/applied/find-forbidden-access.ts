@@ -10,12 +10,14 @@ import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
+import { editablePoliciesIn } from '#policies/access/access-of'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isAdmissionAccepted } from '#policies/assessment/find-prohibition'
 import { searchDeniedSet } from '#policies/assessment/judge-denied-sets'
 import { judgeGuarantee, keyOfGuarantee } from '#policies/assessment/judge-guarantees'
 import { patternsWith } from '#policies/decisions/stated-patterns'
 import { evaluateUnrecordedPairs } from '#policies/final/match-denial'
+import { isAcceptedAsApplied } from '#policies/items/admitted-sets'
 import { describeExample, violatedItem } from '#policies/items/codes/guarantee-violated'
 import { rulesOfExample } from '#policies/items/example-rules'
 import { populationOf } from '#policies/reach/population'
@@ -37,7 +39,9 @@ export function findForbiddenAccess(assessment: ClusterAssessment, cluster: Clus
     const guarantees = patternsWith(own, 'deny').flatMap((guarantee) =>
       getOrAdd(tested, keyOfGuarantee(own, guarantee), () => [testGuarantee(own, guarantee) ?? []].flat()),
     )
-    const denials = decisions.denials.flatMap((denial) => (isSet(denial) ? testSet : testDenial)(own, denial) ?? [])
+    const denials = decisions.denials.flatMap(
+      (denial) => (isSet(denial) ? testSet(own, denial, namespace) : testDenial(own, denial)) ?? [],
+    )
     return [...guarantees, ...denials].map((admitted) => ({ admitted, namespace }))
   })
   return [...groupBy(found, ({ admitted }) => admitted.id).values()].map((same) => ({
@@ -60,10 +64,12 @@ function testGuarantee(assessment: ClusterAssessment, guarantee: StatedPattern):
   }
 }
 
-function testSet(assessment: ClusterAssessment, denial: Denial): BrokenDecision | undefined {
+function testSet(assessment: ClusterAssessment, denial: Denial, namespace: string): BrokenDecision | undefined {
   const applied = { ...assessment, policyIndex: assessment.todayWithoutTrials.policyIndex }
-  const found = isAdmissionAccepted(assessment.decisions, denial) ? undefined : searchDeniedSet(applied, denial)
+  const found = searchDeniedSet(applied, denial)
   if (found?.kind !== 'allowed') return undefined
+  const own = editablePoliciesIn(applied.policyIndex.cluster, namespace)
+  if (isAcceptedAsApplied(assessment, own, { denial, example: found.example })) return undefined
   const policies = refsOf(rulesOfExample(populationOf(applied), found.example).ends.flatMap(({ parts }) => parts))
   // Without a rule, the direction is simply not closed yet.
   if (policies.length === 0) return undefined

@@ -8,7 +8,6 @@ import { dayMicros } from '#policies/record/traffic'
 import type { ReviewConnection } from '#policies/review/describe-item'
 import type { QuestionItem } from '#policies/review/questions/question'
 import {
-  isAboutNewTraffic,
   isOptionalQuestion,
   itemsOf,
   onlyItemOf,
@@ -163,7 +162,7 @@ function factsForBrowser(facts: readonly FactLine[], reviewCommand: string): rea
 
 function headingOf(question: Question): string {
   if (itemsOf(question).some(isBreach)) return 'Got through'
-  if (isAboutNewTraffic(question)) return newTrafficHeading
+  if (question.topic === 'new-traffic') return newTrafficHeading
   return topicHeadings[question.topic] ?? sectionHeadings[question.section]
 }
 

@@ -90,6 +90,16 @@ export type GenerateResult = {
   readonly coverage: Coverage
 }
 
+/** With one of these, the drafts cut a known connection, or leave open what must be closed. */
+const failingCodes: readonly string[] = [
+  'generate.unexplained',
+  'generate.allows-blocked',
+  'generate.selects-nobody',
+  'generate.denies-declared',
+]
+
+const blindingCodes: readonly string[] = ['flows.not-captured', 'generate.may-block-recorded']
+
 export function queryGenerate(
   given: Context,
   request: GenerateRequest,
@@ -181,8 +191,8 @@ export function queryGenerate(
           ({ namespace }) => gapMayHidePods(gap, namespace) || gapMayHideKinds(gap, ['Service'], namespace),
         ),
       )
-      const isBlind = findings.some(({ code }) => code === 'flows.not-captured')
-      const hasLeftOut = findings.some(({ code }) => code === 'generate.unexplained')
+      const isBlind = findings.some(({ code }) => blindingCodes.includes(code))
+      const hasFault = findings.some(({ code }) => failingCodes.includes(code))
       return {
         result: {
           policies,
@@ -193,7 +203,7 @@ export function queryGenerate(
           coverage: coverageOf(context, gaps),
         },
         status:
-          proof.denied + (declared?.denied.length ?? 0) > 0 || proof.faults.length > 0 || hasLeftOut
+          proof.denied + (declared?.denied.length ?? 0) > 0 || proof.faults.length > 0 || hasFault
             ? 'failed'
             : gaps.length > 0 || isBlind
               ? 'unknown'

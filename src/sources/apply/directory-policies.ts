@@ -17,6 +17,8 @@ export type OpenedDirectory = {
   /** The namespaces of `-n`. */
   readonly wanted: readonly string[]
   readonly policies: readonly RawObject[]
+  /** The namespaces that `policies` leaves out, and in which an apply changes nothing. */
+  readonly unfinished?: readonly string[]
 }
 
 export async function readDirectoryPolicies(opened: OpenedDirectory, adopts = false): Promise<DirectoryPolicies> {
@@ -30,14 +32,14 @@ export async function readDirectoryPolicies(opened: OpenedDirectory, adopts = fa
     deployers: adopts ? new Map() : declaredDeployers(opened),
     namespaces: namespacesOfOpened(opened),
     isLimited: wanted.length > 0,
+    unfinished: opened.unfinished,
     adopts,
   }
 }
 
-export function namespacesOfOpened({ entry, wanted, policies }: OpenedDirectory): readonly string[] {
-  return wanted.length > 0
-    ? wanted
-    : [...new Set([...entry.namespaces, ...policies.flatMap((one) => namespaceOf(one) ?? [])])]
+export function namespacesOfOpened({ entry, wanted, policies, unfinished }: OpenedDirectory): readonly string[] {
+  const all = wanted.length > 0 ? wanted : [...entry.namespaces, ...policies.flatMap((one) => namespaceOf(one) ?? [])]
+  return [...new Set(all)].filter((name) => !unfinished?.includes(name))
 }
 
 function declaredDeployers({ entry, policies }: OpenedDirectory): ReadonlyMap<string, string> {

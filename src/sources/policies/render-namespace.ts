@@ -236,6 +236,7 @@ function collectPolicies(
           ...traced,
           object: inNamespace(object, namespaceOf(object) ?? ''),
           lock,
+          isShared: lock !== undefined && traced.source !== undefined && sharerOf(object.origin.file) !== undefined,
           release: releaseOfRendered(repository, piece, traced, namespace),
           piece,
           sourceKeys: [relative(repository.root, object.origin.file), keyOfPiece(repository.root, piece)],

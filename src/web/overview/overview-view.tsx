@@ -100,7 +100,7 @@ function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isC
 
 function Topics({ screen, open }: { readonly screen: Screen; readonly open: readonly InboxCard[] }): ReactNode {
   const { cards, waiting, waitingCount } = screen
-  const optional = cards.filter(({ isOptional, newTraffic }) => isOptional && newTraffic.length === 0)
+  const optional = cards.filter(({ isOptional }) => isOptional)
   const teams = waiting.map(({ owner }) => owner)
   const topics = [
     ...[...groupBy(open, ({ heading }) => heading)].map(([name, own]) => ({

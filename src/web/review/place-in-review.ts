@@ -29,9 +29,7 @@ export function placeInReview(
   const listed = open.filter((card) => matchesCard(card, search.trim().toLowerCase()))
   const rankOf = (card: InboxCard): number => (isRefused(session, card) ? 0 : listed.includes(card) ? 1 : 2)
   const due = open.filter(
-    (card) =>
-      !session.skipped.includes(card.id) &&
-      (!card.isOptional || card.newTraffic.length > 0 || isRefused(session, card)),
+    (card) => !session.skipped.includes(card.id) && (!card.isOptional || isRefused(session, card)),
   )
   return { listed, due: due.sort((a, b) => rankOf(a) - rankOf(b)) }
 }

@@ -33,8 +33,7 @@ export function QuestionList({
 }: QuestionListProps): ReactNode {
   const steps = stepsOf(session)
   const headingOf = (card: InboxCard): string =>
-    (listing.isByOwner ? teamOf(card) : card.heading) +
-    (card.isOptional && card.newTraffic.length === 0 ? ' (optional)' : '')
+    (listing.isByOwner ? teamOf(card) : card.heading) + (card.isOptional ? ' (optional)' : '')
   return (
     <nav className="inbox-list" aria-label="Questions">
       <div className="stack tight">

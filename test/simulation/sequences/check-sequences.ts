@@ -5,11 +5,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Command, commandsOf, compileLines, itemOfSet, type Start, type State } from './commands'
+import { compareVerdicts, type Finding } from './compare-verdicts'
 import { Directory, type Files, isAccessFile, type Run } from './directory'
 import { denialsOf, expectationOf, nothingDecided } from './precedence'
 import type { SmallCluster } from './small-clusters'
-
-type Finding = { readonly kind: string; readonly detail: string }
 
 /** `lines` are the connections of the access files after the last step. */
 export type Fault = Finding & { readonly steps: readonly string[]; readonly lines: readonly string[] }
@@ -116,7 +115,7 @@ async function takeStep(
 ): Promise<(Reached & Pick<Checked, 'faults'>) | undefined> {
   const step = command.stepFrom(from.state)
   if (step === undefined) return undefined
-  const { args = [], command: words, mayBeRefused, ...changed } = step
+  const { args = [], command: words, mayBeRefused, isHandEdit, ...changed } = step
   const steps = [...from.steps, [command.name, ...(args.length === 0 ? [] : [`(${args.join(' ')})`])].join(' ')]
   const given = { ...from.state, ...changed }
   const first = words && (await directory.run(given.files, words))
@@ -137,7 +136,10 @@ async function takeStep(
     return { ...from, faults: isRight ? [] : faultsOf([{ kind: 'refused', detail: run.error.trim() }]) }
   }
   const state = { ...given, files: run.files, review: run.review }
-  return { state, steps, faults: faultsOf(compare(directory, state, run)) }
+  const ofVerdicts = command.comparesVerdicts ? await compareVerdicts(directory, from.state.files, state, run) : []
+  // The oracle does not say what a later write makes of a hand edit, so no sequence continues from it.
+  if (isHandEdit) return { ...from, faults: faultsOf(ofVerdicts) }
+  return { state, steps, faults: faultsOf([...compare(directory, state, run), ...ofVerdicts]) }
 }
 
 /** After an edit of the lines, a write may ask for `policy compile`. The user then runs that, and repeats the command. */

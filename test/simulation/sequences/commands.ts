@@ -24,10 +24,17 @@ export type Step = Partial<Pick<State, 'files' | 'record' | 'known'>> & {
   readonly decided: Decided
   /** Set if the manual gives a reason to refuse it. A choice that the review has listed never has one. */
   readonly mayBeRefused?: boolean
+  /** Set for an edit that no command follows, so that the policies can contradict the lines. */
+  readonly isHandEdit?: boolean
 }
 
 /** It returns undefined where the user has nothing to type or edit. */
-export type Command = { readonly name: string; readonly stepFrom: (state: State) => Step | undefined }
+export type Command = {
+  readonly name: string
+  readonly stepFrom: (state: State) => Step | undefined
+  /** Set if every command that judges the files runs after its step. */
+  readonly comparesVerdicts?: boolean
+}
 
 /** What the user knows before the first step. */
 export type Start = {

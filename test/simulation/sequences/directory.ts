@@ -44,6 +44,11 @@ export class Directory {
   }
 
   async review(files: Files, record: RecordName, args: readonly string[] = []): Promise<Run> {
+    const { out, ...run } = await this.runReview(files, record, args)
+    return { ...run, review: out === '' ? undefined : parseReview(out) }
+  }
+
+  private async runReview(files: Files, record: RecordName, args: readonly string[]): Promise<Run & { out: string }> {
     this.restore(files)
     const [policies, flows, objects] = ['policies', `${record}.jsonl`, 'objects.json'].map((one) =>
       join(this.root, one),
@@ -51,10 +56,21 @@ export class Directory {
     const words = ['policy', 'review', policies, '-A', '--flows', flows, '--from', objects, '-o', 'json', ...args]
     const { code, out, err } = await captureOutput(quietIo, (io) => runPortolan(words, io))
     this.written = this.read()
-    return { files: this.written, status: code, review: out === '' ? undefined : parseReview(out), error: err }
+    return { files: this.written, status: code, out, error: err }
   }
 
-  /** Runs `policy compile`, `policy allow` or `policy block`. */
+  /** Runs the check of a pull request. */
+  async reviewChange(base: Files, files: Files, record: RecordName): Promise<Pick<Run, 'status'>> {
+    const directory = join(this.root, 'base')
+    rmSync(directory, { recursive: true, force: true })
+    for (const [name, text] of Object.entries(base)) {
+      mkdirSync(dirname(join(directory, name)), { recursive: true })
+      writeFileSync(join(directory, name), text)
+    }
+    return this.runReview(files, record, ['--base', directory])
+  }
+
+  /** Runs a command that reads only the files and the objects, such as `policy compile`. */
   async run(files: Files, command: readonly string[]): Promise<Run> {
     this.restore(files)
     const words = ['policy', ...command, join(this.root, 'policies'), '--from', join(this.root, 'objects.json')]

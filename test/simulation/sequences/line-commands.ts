@@ -14,6 +14,7 @@ const fromReview = [
   'state the group',
   'allow or remove a pattern around',
   'state a guarantee',
+  'write a rule by hand',
 ]
 
 export function lineCommandsOf(start: Start): readonly Command[] {
@@ -26,12 +27,35 @@ export function lineCommandsOf(start: Start): readonly Command[] {
     'delete the line of the group': deleteGroup,
     'delete the line of the wide set': (state) => deleteWide(cluster, state),
     'copy the line of the wide set for the other member': (state) => copyWide(cluster, state),
+    'type a line inside, and do not compile': (state) => uncompiled(allowInside(cluster, state, 'typed')),
+    'type a denial of the inner one, and do not compile': (state) => uncompiled(denyInner(cluster, state, 'typed')),
+    'delete the line of the wide set, and do not compile': (state) => uncompiled(deleteWide(cluster, state)),
+    'delete the policies of the workloads': (state) => editPolicies(state, () => ''),
+    'delete the ports of the rules': (state) => editPolicies(state, withoutPorts),
+    'empty the selectors of the policies': (state) => editPolicies(state, withEmptySelector),
   }
   return [
     ...commandsOf(start).filter(({ name }) => fromReview.includes(name)),
     ...Object.entries(own).map(([name, stepFrom]) => ({ name, stepFrom })),
-  ]
+  ].map((command) => ({ ...command, comparesVerdicts: true }))
 }
+
+function uncompiled(step: Step | undefined): Step | undefined {
+  return step && { files: step.files, decided: step.decided, isHandEdit: true }
+}
+
+/** Edits the policies that Portolan has printed for workloads. */
+function editPolicies({ files, decided }: State, edit: (text: string) => string): Step {
+  const edited = Object.entries(files).map(([path, text]) => [
+    path,
+    text.includes('portolan.dev/workload') ? edit(text) : text,
+  ])
+  return { files: Object.fromEntries(edited), decided, isHandEdit: true }
+}
+
+const withoutPorts = (text: string): string => text.replaceAll(/^ +(?:ports|toPorts): \[.*\n/gm, '')
+
+const withEmptySelector = (text: string): string => text.replace(/^( {2}(?:pod|endpoint)Selector:) \{.*/m, '$1 {}')
 
 type Way = 'typed' | 'command'
 

@@ -7,19 +7,25 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { shellCommand } from '#base/shell-command'
+import { dnsPort } from '#flows/identify-peer'
 import { describePeer } from '#network/policy/evaluate/describe-policy'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { refOf } from '#objects/model/meta'
-import { accessOf, editablePoliciesIn } from '#policies/access/access-of'
+import { accessPort } from '#policies/access/access'
+import { accessOf, editablePoliciesIn, type RuleAccess } from '#policies/access/access-of'
+import { containsPorts } from '#policies/access/beyond'
 import { type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
 import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { decisionsOf, isDeniedByUser } from '#policies/decisions/decided-needs'
 import { policiesByName, unappliedPolicies } from '#policies/files/deployed-state'
+import { ownerMarkOf } from '#policies/files/policy-fate'
 import { beyondFiles } from '#policies/items/rule-ends'
 import { isCurrent, type Need, needTitle } from '#policies/needs/need'
 import type { Judging } from '#policies/standing/judging'
 import { itemId } from '#policies/store/item-id'
+import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
+import { storeOf } from '#policies/store/workspace'
 import { acceptance } from '../choices'
 import type { Fact } from '../facts'
 import type { Item, RulePart } from '../item'
@@ -38,7 +44,10 @@ export type AppliedPolicyOpen = {
 }
 
 /** Something that a policy leaves open. */
-type OpenPart = Pick<Item, 'title' | 'parts' | 'accepts'> & { readonly isBlocking: boolean }
+type OpenPart = Pick<Item, 'title' | 'parts' | 'accepts'> & {
+  readonly isBlocking: boolean
+  readonly isAccepted?: boolean
+}
 
 export function appliedOpenItems(assessed: Assessed, closed: readonly Direction[]): readonly Item<AppliedPolicyOpen>[] {
   const { leftOut, namespace, policies } = assessed
@@ -48,7 +57,12 @@ export function appliedOpenItems(assessed: Assessed, closed: readonly Direction[
   for (const { source } of staying.size === 0 ? [] : policies) staying.delete(printRef(source.object))
   if (staying.size === 0) return []
   const applied = viewOf(underAppliedPolicies(assessed.assessment), namespace)
-  const openings = [...wideOpenings(applied, closed), ...deniedOpenings(applied)]
+  const wide = [...wideOpenings(applied, closed), ...deniedOpenings(applied)]
+  const listed = wide.flatMap(({ isBlocking, parts }) => (isBlocking ? parts : []))
+  const isUnlisted = ({ parts: [rule] }: OpenPart): boolean =>
+    !listed.some(({ policy, path }) => policy === rule?.policy && path.startsWith(rule.path))
+  const narrow = narrowOpenings(assessed, applied, closed).filter(isUnlisted)
+  const openings = [...wide, ...narrow].filter(({ isAccepted }) => !isAccepted)
   return [...groupBy(openings, policyOf)].flatMap(([policy, all]) => {
     if (!staying.has(policy) || isWithinFiles(assessed, policy)) return []
     const neededBy = dependentsOf(assessed, applied, policy).map(needTitle)
@@ -156,14 +170,39 @@ function wideOpenings(applied: OpenRulesView, closed: readonly Direction[]): rea
     rule.ports === 'any' && selectsEveryPod(applied, policy)
   const narrower = others.filter((wide) => !opensNamespace(wide))
   return [
-    ...forEveryone.flatMap((item) => (item.isAccepted ? [] : { ...item, isBlocking: item.kind === 'open' })),
+    ...forEveryone.map((item) => ({ ...item, isBlocking: item.kind === 'open' })),
     ...others.filter(opensNamespace).flatMap(({ policy, rule, peers }) => {
       const side = policy.direction === 'ingress' ? 'from' : 'to'
       const title = `every port of every pod ${side} ${peers.map(describePeer).join(', ')}`
-      return unlessAccepted(applied, title, { policy, path: rule.path })
+      return openPartOf(applied, title, { policy, path: rule.path })
     }),
     ...wideItems(applied, narrower).map((item) => ({ ...item, isBlocking: false })),
   ]
+}
+
+/** A deployer answers for its own narrow rules, and an apply deletes a policy that the files have dropped. */
+function narrowOpenings(files: Assessed, applied: Assessed, closed: readonly Direction[]): readonly OpenPart[] {
+  // A connection that is still to be decided can bring the rule into the files.
+  if (files.needs.some((need) => ['denied', 'unknown'].includes(files.standingOf(need)))) return []
+  const unowned = new Set(files.leftOut.flatMap(({ policy, isDropped }) => (isDropped ? [] : policy)))
+  const policies = editablePoliciesIn(files.today.policyIndex.cluster, files.namespace).filter(
+    ({ meta }) => unowned.has(printRef(refOf(meta))) && ownerMarkOf(meta) === undefined,
+  )
+  const table = workloadsOfStore(storeOf(files.workspace))
+  return accessOf(policies)
+    .filter((rule) => closed.includes(rule.direction) && !isForDns(rule) && beyondFiles(files, [rule]).length > 0)
+    .flatMap((rule) => {
+      const policy = applied.policies.find(
+        ({ source, direction }) => direction === rule.direction && printRef(source.object) === printRef(rule.policy),
+      )
+      const title = wordsOfAccess(table, rule).join(' → ')
+      return policy === undefined ? [] : openPartOf(applied, title, { policy, path: rule.rulePath })
+    })
+}
+
+/** People select cluster DNS in many ways, and most are a little wider than Portolan's. */
+function isForDns({ direction, ports }: RuleAccess): boolean {
+  return direction === 'egress' && containsPorts([accessPort('UDP', dnsPort), accessPort('TCP', dnsPort)], ports)
 }
 
 function deniedOpenings(
@@ -178,24 +217,21 @@ function deniedOpenings(
     )
     .flatMap((need) =>
       partsOf(allowingRules(applied, need, ownDirections(applied, need))).flatMap((part) =>
-        unlessAccepted(applied, `${needTitle(need)}, which you denied`, part),
+        openPartOf(applied, `${needTitle(need)}, which you denied`, part),
       ),
     )
 }
 
-/**
- * Returns the open part, or nothing if the user has accepted it.
- * Released acceptances hash this subject with its title, so neither may change.
- */
-function unlessAccepted(
+/** Released acceptances hash this subject with its title, so neither may change. */
+function openPartOf(
   { namespace, decisions }: Pick<Assessed, 'decisions' | 'namespace'>,
   title: string,
   part: RulePart,
-): readonly OpenPart[] {
+): OpenPart {
   const subject = `the applied ${printRef(part.policy.source.object)} admits ${title}`
   const id = itemId('open', namespace, subject)
-  if (decisions.acceptances.has(id)) return []
-  return [{ title, parts: [part], accepts: [{ namespace, id, subject }], isBlocking: true }]
+  const isAccepted = decisions.acceptances.has(id)
+  return { title, parts: [part], accepts: [{ namespace, id, subject }], isBlocking: true, isAccepted }
 }
 
 function deletionOf({ parts: [part] }: OpenPart, clusterFlags: string): readonly Fact[] {

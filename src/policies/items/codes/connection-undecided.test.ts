@@ -41,11 +41,11 @@ test('denying it deletes the wide rule, and asks about the provider again', () =
   expect(review.text()).not.toMatch(/ipBlock|ask /)
 })
 
-test('a server that appears later behind the rule is listed, and does not block', () => {
+test('a server that appears later behind the rule is new traffic, which fails the review', () => {
   const { review } = withInternet([])
   review.setting.flows.push(upload)
   const result = review.run()
-  expect(result).toMatchObject({ status: 'ready', items: [{ code: 'connection-undecided', kind: 'fragile' }] })
+  expect(result).toMatchObject({ status: 'not-ready', items: [{ code: 'connection-undecided', kind: 'open' }] })
   expect(review.list({ allow: [result.items[0].id] })).toEqual([])
 })
 

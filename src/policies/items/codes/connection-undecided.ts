@@ -42,7 +42,7 @@ import { specialPeerFacts } from '../special-peers'
 import { callsOfTwins, canLeaveOut, partsToBlock } from '../waiting-parts'
 import { type WideRule, wideRulesAdmitting, wideRulesOf } from '../wide-rules'
 
-/** If it `wasListed` when the user took the wider rule, it blocks READY. One that has appeared since is new traffic. */
+/** Unless it `wasListed` when the user took the wider rule, it is new traffic. One that was taken in bulk does not block READY. */
 export type ConnectionUndecided = {
   readonly kind: 'connection-undecided'
   readonly wasListed: boolean
@@ -140,6 +140,7 @@ function wasTakenAsUsual(view: Assessed, need: Need): boolean {
 function bulkItem(view: Assessed, need: Need): Item<ConnectionUndecided> {
   return {
     ...undecidedItem(view, need, [], false),
+    kind: 'fragile',
     newTraffic: undefined,
     section: 'suspicious',
     situation: { kind: 'connection-undecided', wasListed: false, wasTakenInBulk: true },
@@ -159,7 +160,7 @@ function undecidedItem(
   const { denial, parts } = denialOf(view, need, admitting)
   return {
     id: idOfNeed(need),
-    kind: wasListed ? 'open' : 'fragile',
+    kind: 'open',
     section: wasListed ? 'suspicious' : 'wide',
     title: needTitle(need),
     situation: { kind: 'connection-undecided', wasListed },

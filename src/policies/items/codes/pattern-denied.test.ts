@@ -16,6 +16,6 @@ test('a change that cuts an allowed pattern fails, and the choice of its item wr
     codes: expect.arrayContaining(['pattern-denied']),
   })
   const { code, items } = await cluster.review()
-  expect([code, items.map((item) => item.code)]).toEqual([1, ['pattern-denied', 'decisions-uncopied']])
+  expect([code, items.map((item) => item.code)]).toEqual([1, ['pattern-denied', 'files-conflict', 'files-conflict']])
   expect(await cluster.review(...items[0].choices[0].args)).toMatchObject({ code: 0, items: [] })
 })

@@ -18,7 +18,7 @@ import { itemId } from '#policies/store/item-id'
 /** `access` is what the rule admits and no decision has. */
 export type RuleExceeds = { readonly kind: 'rule-exceeds'; readonly access: readonly string[] }
 
-/** The items do not block READY. A namespace has none before its first write has stored its access. */
+/** The check of the files decides the status, and these items have the choices. A namespace has none before its first write has stored its access. */
 export function exceedingItems(view: Assessed): readonly Item<RuleExceeds>[] {
   const { namespace, workspace, decisions } = view
   if (!decisions.access.namespaces.includes(namespace)) return []

@@ -56,9 +56,9 @@ test.each([
       [1, 2, 3, 4].map((host) => callOf(words, number === 22 ? 7.5e8 : 5e5, `52.${number}.4.${host}`)),
     ),
   ],
-])('a large transfer to a usual name %s is one item, which does not block', (_, flows) => {
+])('a large transfer to a usual name %s is one item, which fails the review', (_, flows) => {
   const { status, items } = withInternet(flows).run()
-  expect([status, items]).toMatchObject(['ready', [{ title: 'pay/web → files.example.com:443' }]])
+  expect([status, items]).toMatchObject(['not-ready', [{ title: 'pay/web → files.example.com:443' }]])
   expect(items[0].facts[0]).toEqual({ kind: 'transfer-large', day: '2026-12-22', bytes: 3e9, earlierBytes: 2e6 })
 })
 
@@ -78,11 +78,11 @@ test('it is no longer listed after two weeks', () => {
   expect(withCode(review.run(), 'transfer-large')).toEqual([])
 })
 
-test('a flow file shows it, and the review passes', async () => {
+test('a flow file shows it, and the review fails', async () => {
   const cluster = statedCluster({ workloads: ['shop/api'], calls: [['shop/api', '52.10.4.9 files.example.com', 443]] })
   const rows = cluster.read('flows.jsonl').trim().split('\n')
   const counted = rows.map((row) => JSON.stringify({ ...JSON.parse(row), bytes: row === rows.at(-1) ? 3e9 : 2e6 }))
   cluster.write('flows.jsonl', counted.join('\n'))
   const internetId = internetIdOf((await cluster.close()).items[0])
-  expect(await cluster.review('--allow', internetId)).toMatchObject({ code: 0, codes: ['transfer-large'] })
+  expect(await cluster.review('--allow', internetId)).toMatchObject({ code: 1, codes: ['transfer-large'] })
 })

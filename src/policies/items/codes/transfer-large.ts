@@ -15,7 +15,7 @@ import { wideRulesAdmitting } from '../wide-rules'
 /** `day` is a UTC date. */
 export type TransferLarge = Omit<LargeTransfer, 'day'> & { readonly kind: 'transfer-large'; readonly day: string }
 
-/** The items do not block READY. The connections of `listed` get no second item. */
+/** The connections of `listed` get no second item. */
 export function largeTransferItems(view: Assessed, listed: readonly Item[]): readonly Item<TransferLarge>[] {
   const { namespace, since } = view
   const listedNeeds = new Set(listed.flatMap(({ connections }) => connections))
@@ -36,7 +36,7 @@ function transferItem(view: Assessed, need: Need, transfer: LargeTransfer): Item
   const title = needTitle(need)
   return {
     id,
-    kind: 'fragile',
+    kind: 'open',
     section: 'wide',
     title,
     situation: { kind: 'transfer-large', ...transfer, day },

@@ -10,7 +10,6 @@ import { clientTables, type Table } from './client-questions'
 import { rowOf } from './propose-answers'
 import {
   followedAnswerOf,
-  isAboutNewTraffic,
   isOfRelease,
   itemsOf,
   type Question,
@@ -58,21 +57,19 @@ export function listQuestions(outcome: Outcome, reports: readonly NamespaceRepor
     })
 }
 
-/** New traffic is optional, and still comes right after what is broken. A chart's policy can go only after all other answers. */
+/** A chart's policy can go only after all other answers. */
 function placeOf(table: Table): number {
   if (table.topic === 'open-rules' && itemsOf(table).every(isOfRelease)) return topics.indexOf('usual') + 0.5
-  return table.topic === 'optional' && isAboutNewTraffic(table)
-    ? topics.indexOf('guarantee') + 0.5
-    : topics.indexOf(table.topic)
+  return topics.indexOf(table.topic)
 }
 
 function newBytesOf(table: Table): number {
-  return table.topic === 'optional' ? (itemsOf(table)[0]?.newTraffic?.bytes ?? 0) : 0
+  return table.topic === 'new-traffic' ? (itemsOf(table)[0]?.newTraffic?.bytes ?? 0) : 0
 }
 
 function countOtherQuestions(byTopic: ReadonlyMap<Topic, readonly RowItems[]>): number {
   return [...byTopic]
-    .filter(([topic]) => topic !== 'unexplained' && topic !== 'optional')
+    .filter(([topic]) => topic !== 'unexplained' && topic !== 'new-traffic' && topic !== 'optional')
     .reduce((count, [topic, units]) => count + (askedOneByOne.includes(topic) ? units.length : 1), 0)
 }
 
@@ -127,6 +124,7 @@ function ownTopicOf([item, second]: RowItems): Topic {
   if (section === 'baseline') return 'shared-peers'
   if (code === 'group-offered') return 'groups'
   if (!isBlocking(item)) return 'optional'
+  if (item.newTraffic !== undefined) return 'new-traffic'
   if (code === 'start-refused') return 'single'
   if (section === 'usual' && proposesNetwork(item)) return 'moving-servers'
   if (section === 'blocked' || section === 'guarantee' || section === 'trial' || section === 'usual') return section
@@ -162,7 +160,7 @@ function proposesNetwork(item: QuestionItem): boolean {
   return proposed === 'allow' && choices.allow?.some(isNetworkChoice) === true
 }
 
-const askedOneByOne: readonly Topic[] = ['blocked', 'guarantee', 'trial', 'single', 'optional']
+const askedOneByOne: readonly Topic[] = ['blocked', 'guarantee', 'new-traffic', 'trial', 'single', 'optional']
 
 /** The topics in which the items with equal keys are one row. */
 const rowKeys: Partial<Record<Topic, (item: QuestionItem) => string>> = {

@@ -11,6 +11,7 @@ import type { ReviewChoice, ReviewItem } from '../describe-item'
 export const topics = [
   'blocked',
   'guarantee',
+  'new-traffic',
   'overdue',
   'unexplained',
   'less-unusual',
@@ -91,10 +92,6 @@ export const usualId = 'usual'
 /** True if the review can be READY without an answer. */
 export function isOptionalQuestion({ topic }: Pick<Question, 'topic'>): boolean {
   return topic === 'optional' || topic === 'elsewhere'
-}
-
-export function isAboutNewTraffic(question: Pick<Question, 'rows'>): boolean {
-  return itemsOf(question).some(({ newTraffic }) => newTraffic !== undefined)
 }
 
 /** True for the open rules of a Helm release. No answer removes them, so they do not share a table with handwritten ones. */

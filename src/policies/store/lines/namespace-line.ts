@@ -27,6 +27,8 @@ export type NamespaceLine = Readonly<Record<Direction, DirectionState>> & {
   readonly kind?: PolicyKind | undefined
   /** Set if its default deny lacks the platform's rule for cluster DNS. Further lines can have another. */
   readonly lacksDns?: boolean | undefined
+  /** Set from the write that first closed it until its first READY review. */
+  readonly isUnfinished?: boolean | undefined
   /** The names of other people's policies, for which Portolan's have a suffix. */
   readonly takenNames?: readonly string[] | undefined
 }
@@ -39,25 +41,28 @@ export function parseNamespaceLine(
   const [name, rest] = splitAtFields(text)
   if (!isValidNamespace(name))
     throw badRequest(`${place}: expected the name of one namespace, as in "namespace shop | egress=open"`)
-  const { values, remark } = parseFieldsOf(rest, [...directions, 'kind', 'dns', 'taken'], place)
+  const { values, remark } = parseFieldsOf(rest, [...directions, 'kind', 'dns', 'taken', 'review'], place)
   const line = {
     name,
     ingress: choiceOf(values, 'ingress', directionStates, place) ?? 'closed',
     egress: choiceOf(values, 'egress', directionStates, place) ?? 'closed',
     kind: choiceOf(values, 'kind', policyKindChoices, place),
     lacksDns: choiceOf(values, 'dns', ['none'], place) !== undefined,
+    isUnfinished: choiceOf(values, 'review', ['unfinished'], place) !== undefined,
     takenNames: values.get('taken')?.split(','),
   }
   return { line, remark }
 }
 
-export function printNamespaceLine({ name, ingress, egress, kind, lacksDns, takenNames = [] }: NamespaceLine): string {
+export function printNamespaceLine(line: NamespaceLine): string {
+  const { name, ingress, egress, kind, lacksDns, takenNames = [], isUnfinished } = line
   return printWithFields(`namespace ${name}`, {
     ingress: ingress !== 'closed' && ingress,
     egress: egress !== 'closed' && egress,
     kind: kind && kindNames[kind],
     dns: lacksDns && 'none',
     taken: takenNames.toSorted().join() || undefined,
+    review: isUnfinished && 'unfinished',
   })
 }
 

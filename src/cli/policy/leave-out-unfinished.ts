@@ -1,0 +1,45 @@
+/** Keeps a namespace whose review is unfinished out of `policy print` and `policy apply`, unless that changes nothing for its traffic. */
+
+import { escapeControlCharacters, joinWithLimit } from '#base/text'
+import { defaultDeniesAmong } from '#policies/apply/default-denies'
+import type { PolicyObject } from '#policies/apply/policy-object'
+import { keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import { unfinishedNamespacesOf } from '#policies/store/unfinished-mark'
+import { isOfBridge, subjectAnnotation } from '#policies/trial/trial-marks'
+import type { OpenedDirectory } from '#sources/apply/directory-policies'
+import { namespacesOfOpened } from '#sources/apply/directory-policies'
+import type { Io } from '../io'
+
+export type PresentPolicies = { readonly applied: readonly PolicyObject[]; readonly endsTrial: boolean }
+
+export function unfinishedIn({ entry, wanted }: OpenedDirectory): readonly string[] {
+  const namespaces = wanted.length > 0 ? wanted : entry.namespaces
+  return unfinishedNamespacesOf(new Map(namespaces.map((name) => [name, entry.store.filesOf(name)])))
+}
+
+/** Returns undefined if no namespace remains. */
+export function leaveOutUnfinished(
+  io: Io,
+  opened: OpenedDirectory,
+  cluster: PresentPolicies | undefined,
+): OpenedDirectory | undefined {
+  const unfinished = unfinishedIn(opened).filter((name) => cluster === undefined || !staysIn(opened, name, cluster))
+  if (unfinished.length === 0) return opened
+  const policies = opened.policies.filter((policy) => !unfinished.includes(namespaceOf(policy) ?? ''))
+  const rest = { ...opened, policies, unfinished }
+  const isEmpty = namespacesOfOpened(rest).length === 0 || policies.length === 0
+  const names = escapeControlCharacters(joinWithLimit(unfinished, 5))
+  io.err(
+    `${isEmpty ? 'portolan' : 'note'}: the policies of ${names} are left out, because no review of them has been READY\n` +
+      'Finish it with portolan policy review, or deploy them with portolan policy apply --trial 7d.\n',
+  )
+  return isEmpty ? undefined : rest
+}
+
+/** A trial keeps the traffic working. Once the cluster enforces the default denies, holding back the rules would only delay a repair. */
+function staysIn({ policies }: OpenedDirectory, namespace: string, { applied, endsTrial }: PresentPolicies): boolean {
+  const own = applied.filter((policy) => policy.namespace === namespace)
+  if (own.some((policy) => isOfBridge(policy) || policy.annotations[subjectAnnotation] === namespace)) return !endsTrial
+  const denies = defaultDeniesAmong(policies.filter((policy) => namespaceOf(policy) === namespace))
+  return denies.every((deny) => own.some(({ key }) => key === keyOfObject(deny)))
+}

@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest'
+import { closedSource, ofShop } from '../../../../test/support/closed-source'
+
+test('a typed line without its rules fails the review, until it is compiled', async () => {
+  const shop = await closedSource()
+  shop.type(
+    ofShop,
+    'deny shop/web -> shop/mail',
+    'workload shop/job CronJob app=job',
+    'allow shop/job -> shop/api:8080',
+  )
+  shop.deleteLine(ofShop, 'allow shop/mail -> shop/api')
+  expect(await shop.review()).toMatchObject({ code: 1, codes: expect.arrayContaining(['files-conflict']) })
+  expect((await shop.print()).out).toMatch(/No line allows shop\/mail → shop\/api:8080 any more.*policy compile/s)
+  await shop.compile()
+  expect((await shop.review()).codes).not.toContain('files-conflict')
+})

@@ -1,0 +1,57 @@
+/** Adds the verdict of the check to a review, so that no review is READY for files that another command refuses. */
+
+import { distinctValues } from '#base/distinct-values'
+import { isRunningCluster } from '#policies/assessment/cluster-platform'
+import { objectFactsOf } from '#policies/assessment/object-facts'
+import { checkFiles } from '#policies/check/check-files'
+import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
+import type { LineConflict } from '#policies/check/verdict'
+import { namespacesOfConflict } from '#policies/check/verdict'
+import { conflictItems } from '#policies/items/codes/files-conflict'
+import { uncheckedItems } from '#policies/items/codes/files-unchecked'
+import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import type { NamespaceInput, Workspace } from '#policies/store/workspace'
+import { isConverted, storeOf } from '#policies/store/workspace'
+import type { Outcome } from './close-namespaces'
+
+type CheckSetting = {
+  /** With it, the other namespaces of the workspace are just the ends of its connections. */
+  readonly namespace?: string | undefined
+  readonly inputOf: (namespace: string) => NamespaceInput
+}
+
+/** `review` makes the decisions. */
+export function withCheck(given: Workspace, setting: CheckSetting, review: () => Outcome): Outcome {
+  const claimedIn = (workspace: Workspace): readonly string[] =>
+    [...workspace].flatMap(([name, { isApplied }]) =>
+      !isApplied && (setting.namespace ?? name) === name && isConverted(workspace, name) ? name : [],
+    )
+  rejectBrokenFiles(given, claimedIn(given))
+  const ofAbsent = setting.namespace === undefined ? conflictsOfAbsent(given, setting) : []
+  const outcome = review()
+  const { assessment, edited, items } = outcome
+  const claimed = claimedIn(edited.workspace)
+  if (claimed.length + ofAbsent.length === 0) return outcome
+  const claim = { kind: 'directory', namespaces: claimed } as const
+  const { conflicts, doubts } = checkFiles(edited.workspace, claim, objectFactsOf(assessment))
+  const namespaces = claimed.length > 0 ? claimed : [...given.keys()]
+  const hasRunningObjects = assessment.context.hasObjects && isRunningCluster(assessment)
+  return {
+    ...outcome,
+    items: [
+      ...items,
+      ...conflictItems(distinctValues([...conflicts, ...ofAbsent]), namespaces, items),
+      ...uncheckedItems(doubts, namespaces, hasRunningObjects),
+    ],
+  }
+}
+
+/** Checks the namespaces that have lines, and no workload in the input. No decision of the review changes their files. */
+function conflictsOfAbsent(given: Workspace, { inputOf }: CheckSetting): readonly LineConflict[] {
+  const named = ownFilesOf(storeOf(given)).flatMap((file) => parseAccessOf(file).namespaces)
+  const namespaces = [...new Set(named)].filter((name) => !given.has(name))
+  if (namespaces.length === 0) return []
+  const workspace = new Map([...given, ...namespaces.map((name) => [name, inputOf(name)] as const)])
+  const { conflicts } = checkFiles(workspace, { kind: 'directory', namespaces })
+  return conflicts.filter((conflict) => namespacesOfConflict(conflict).some((name) => namespaces.includes(name)))
+}

@@ -1,0 +1,28 @@
+/** The field `review=unfinished` of a `namespace` line: its default deny would still cut connections that nobody has decided. */
+
+import { parseAccessOf } from './decision-store'
+import { rowsOf } from './decisions-text'
+import { splitVerb } from './line-fields'
+import { parseNamespaceLine, printNamespaceLine } from './lines/namespace-line'
+import type { Workspace } from './workspace'
+import { accessFileOf, withStoredFiles } from './workspace'
+
+export function unfinishedNamespacesOf(workspace: Workspace): readonly string[] {
+  return [...workspace.keys()].filter((namespace) => {
+    const file = accessFileOf(workspace, namespace)
+    return file !== undefined && parseAccessOf(file).context.namespaces.get(namespace)?.isUnfinished === true
+  })
+}
+
+/** It changes no other line. */
+export function withUnfinishedMark(workspace: Workspace, namespace: string, isUnfinished: boolean): Workspace {
+  const file = accessFileOf(workspace, namespace)
+  if (file === undefined) return workspace
+  const rows = rowsOf(file.access ?? '').map((row) => {
+    const { verb, rest } = splitVerb(row)
+    if (verb !== 'namespace' || rest.split(/[\s|]/, 1)[0] !== namespace || /^\S+\s+format\s/.test(rest)) return row
+    const { line, remark } = parseNamespaceLine(rest, file.path)
+    return row.replace(row.trim(), () => `${printNamespaceLine({ ...line, isUnfinished })} ${remark}`.trim())
+  })
+  return withStoredFiles(workspace, [{ ...file, access: rows.join('') }])
+}

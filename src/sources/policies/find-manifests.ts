@@ -1,0 +1,33 @@
+/** Finds the manifests that show the workloads of a directory's policies. They outrank the `workload` lines, which can be outdated. */
+
+import { groupBy } from '#base/group-by'
+import { recordOf, sortedJson } from '#base/json'
+import type { RawObject } from '#objects/manifests/text/raw-object'
+import { keyOfObject } from '#policies/files/policy-manifest'
+import { isWithin } from '../repository/boundary'
+import { deployedPiecesOf } from './deployed-pieces'
+import type { GroupedRepository } from './group-pieces'
+import type { Piece } from './trace-policies'
+
+const workloadKinds = ['Deployment', 'StatefulSet', 'DaemonSet', 'CronJob']
+
+/**
+ * Returns the directory to read: the given one, the overlay around it, or else the whole repository.
+ * It is undefined without workloads, or if nothing shows which of several different versions this cluster runs.
+ */
+export function findManifests(repository: GroupedRepository): string | undefined {
+  const { root, directory, entryPoints } = repository
+  if (workloadsIn(deployedPiecesOf(repository)).length > 0) {
+    const related = entryPoints.filter(({ isRelated, pieces }) => isRelated && workloadsIn(pieces).length > 0)
+    const [only, second] = related
+    return only !== undefined && second === undefined && isWithin(only.location, directory) ? only.location : directory
+  }
+  const workloads = workloadsIn(entryPoints.flatMap(({ isSample, pieces }) => (isSample ? [] : pieces)))
+  const hasOneSelector = (versions: readonly RawObject[]): boolean =>
+    new Set(versions.map(({ value }) => sortedJson(recordOf(value.spec).selector ?? null))).size === 1
+  return workloads.length > 0 && [...groupBy(workloads, keyOfObject).values()].every(hasOneSelector) ? root : undefined
+}
+
+function workloadsIn(pieces: readonly Piece[]): readonly RawObject[] {
+  return pieces.flatMap(({ objects }) => objects.filter(({ kind }) => workloadKinds.includes(kind)))
+}
