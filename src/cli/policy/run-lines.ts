@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { decodeBytes } from '#base/decode-bytes'
 import { badArgument, undefinedOnError } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
+import { escapeControlCharacters } from '#base/text'
 import { terminalStyle } from '#cli/io'
 import { printDay } from '#flows/instant'
 import { accessFile } from '#policies/access/access-line'
@@ -58,13 +59,14 @@ export async function runLines(
   const runOn = (workspace: Workspace, objects: KnownObjects | undefined): LinesOutcome =>
     command.run(workspace, { today, objects, commandOf })
   const decide = async (opened: OpenedLines): Promise<LinesOutcome & Pick<OpenedLines, 'store'>> => {
-    const { store, workspace } = opened
+    const { store, workspace, base } = opened
     if (store.isPartial) {
       // The whole directory has the hints of an error, and the policies that are evaluated with objects.
       const outcome = undefinedOnError(() => runOn(workspace, undefined))
       return outcome === undefined ? decide(await open()) : { ...outcome, store }
     }
     if (!('connection' in action) && action.kind !== 'close') rejectEmptyDirectory(workspace, directory)
+    if (base !== undefined) io.err(noteOnSharedBase(base))
     const places = { directory, manifests: findManifests(store.repository) }
     return { ...(await withObjects(io, places, flags, (objects) => runOn(workspace, objects))), store }
   }
@@ -115,7 +117,8 @@ export function settingOfDirectory(directory: string): LinesSetting & Pick<Lines
   }
 }
 
-type OpenedLines = { readonly store: PolicyStore; readonly workspace: Workspace }
+/** `base` is set if the directory is in a base that several clusters share. */
+type OpenedLines = { readonly store: PolicyStore; readonly workspace: Workspace; readonly base: string | undefined }
 
 async function openLines(
   directory: string,
@@ -125,7 +128,12 @@ async function openLines(
   const entry = await openEntryDirectory(directory, options)
   const root = mayEditBase ? findOverlaidDirectory(entry) : undefined
   const { store, namespaces } = root === undefined ? entry : await openEntryDirectory(directory, { ...options, root })
-  return { store, workspace: new Map([...namespaces, ...further].map((name) => [name, store.filesOf(name)])) }
+  const workspace = new Map([...namespaces, ...further].map((name) => [name, store.filesOf(name)]))
+  return { store, workspace, base: root }
+}
+
+function noteOnSharedBase(base: string): string {
+  return `note: several clusters share ${escapeControlCharacters(base)}. To check a change against the decisions of one, run policy print on its directory.\n`
 }
 
 /** A file of `--from` is no manifest that the directory deploys if it is an export of a cluster. */

@@ -55,7 +55,7 @@ function misplacedLinesOf(workspace: Workspace): readonly FileProblem[] {
 }
 
 /** Returns a glob for each end that has pods. */
-function namespacesOfRow({ row }: StoredRow): readonly string[] {
+export function namespacesOfRow({ row }: Pick<StoredRow, 'row'>): readonly string[] {
   return [...row.clients, ...row.servers]
     .filter(isPodsWord)
     .map(({ pattern, end }) => (pattern && isPods(pattern) ? pattern.namespace : ((end && namespaceOfEnd(end)) ?? '*')))

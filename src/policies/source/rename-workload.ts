@@ -3,12 +3,11 @@
 import { matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
-import { namespaceOfEnd } from '#policies/access/access'
-import { isPods, printEnd } from '#policies/patterns/pattern'
+import { namespacesOfRow } from '#policies/check/reject-broken-files'
+import { printEnd } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
 import type { StoredFile } from '#policies/store/decision-store'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
-import { isPodsWord } from '#policies/store/lines/end-word'
 import type { Row } from '#policies/store/lines/row'
 import { printRow } from '#policies/store/lines/row'
 import type { WorkloadEnd } from '#policies/store/lines/workload-line'
@@ -70,9 +69,6 @@ function withSuccessor(workspace: Workspace, { former, successor }: Renaming): W
 }
 
 /** True if the file has the namespace of an end of the row. */
-function governs(file: StoredFile, { clients, servers }: Row): boolean {
-  return [...clients, ...servers].filter(isPodsWord).some(({ pattern, end }) => {
-    const glob = pattern && isPods(pattern) ? pattern.namespace : ((end && namespaceOfEnd(end)) ?? '*')
-    return parseAccessOf(file).namespaces.some((name) => matchesGlob(glob, name))
-  })
+function governs(file: StoredFile, row: Row): boolean {
+  return namespacesOfRow({ row }).some((glob) => parseAccessOf(file).namespaces.some((name) => matchesGlob(glob, name)))
 }
