@@ -1,7 +1,6 @@
 /** Reads each deployable unit of a directory tree. A unit that cannot be read does not stop the others. */
 
 import { existsSync, statSync } from 'node:fs'
-import { availableParallelism } from 'node:os'
 import { badArgument } from '#base/failure'
 import { groupBy } from '#base/group-by'
 import { escapeControlCharacters } from '#base/text'
@@ -9,6 +8,7 @@ import { kindTable } from '#objects/manifests/kind-table'
 import { platformKinds } from '#objects/manifests/platform-kinds'
 import { referenceKinds } from '#objects/manifests/reference-kinds'
 import { basename, dirname, posix } from '#system/paths'
+import { mapOnCores } from '../map-on-cores'
 import { pathIn } from '../path-spelling'
 import { digestSources } from '../render-cache'
 import { withoutTemplates } from './apply-gitops'
@@ -59,16 +59,11 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
     throw badArgument(
       `${pathIn(directory, settingsFileName)}: paths has ${escapeControlCharacters(unused)}, which has no manifest, chart or top-level kustomization`,
     )
-  const results: UnitOrSkipped[] = []
-  const queue = layout.roots.entries()
-  const work = async (): Promise<void> => {
-    for (const [index, root] of queue) {
-      progress.report(() => `rendering ${dirname(root.file)} (${index + 1} of ${layout.roots.length})`)
-      const settled = given.settled?.hasPath(nameOf(dirname(root.file))) ? await settleRoot(root, reader) : undefined
-      results[index] = settled ?? (await render(root))
-    }
-  }
-  await Promise.all(Array.from({ length: Math.min(8, availableParallelism()) }, work))
+  const results = await mapOnCores(layout.roots, async (root, index) => {
+    progress.report(() => `rendering ${dirname(root.file)} (${index + 1} of ${layout.roots.length})`)
+    const settled = given.settled?.hasPath(nameOf(dirname(root.file))) ? await settleRoot(root, reader) : undefined
+    return settled ?? render(root)
+  })
   const rendered = layout.roots.map((root, index) => ({ root, result: results[index] }))
   for (const root of uncoveredBases(rendered, layout)) {
     const result = await render(root)

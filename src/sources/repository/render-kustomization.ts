@@ -21,6 +21,7 @@ import { printRemote } from './print-remote'
 import { isRemote, type LocalContents, type RemovedEntry } from './read-kustomizations'
 import { readManifest } from './read-manifest'
 import { type Renderer, withoutNotes } from './render-chart'
+import { renderByChildren } from './render-children'
 import { shouldBuild } from './should-build'
 import { listAt, valueAtPath } from './targets'
 
@@ -97,7 +98,13 @@ async function renderInParts(
   const gap = missing.length > 0 ? skipForMissing(name, 'it includes', lacking) : generatorGap
   const added = groupBy(supplied, ([entry]) => entry.file)
   const objectsFor = (one: string): readonly RawObject[] => added.get(one)?.flatMap(([, { text }]) => text.value) ?? []
-  let result = await renderCopy(file, contents.kustomizations, layout, objectsFor)
+  const renderPart = async (specs: Specs): Promise<ParsedText | undefined> => {
+    const part = await renderCopy(file, specs, layout, objectsFor)
+    return 'reason' in part ? undefined : part
+  }
+  let result =
+    (await renderByChildren(file, contents, layout, renderPart)) ??
+    (await renderCopy(file, contents.kustomizations, layout, objectsFor))
   if ('reason' in result && !result.isRefused && missing.length + plugins.length > 0) {
     const known = supplied.flatMap(([, { text }]) => text.value.map(({ value }) => value))
     result = await renderCopy(file, (await dropRemotePatches(contents, known)).kustomizations, layout, objectsFor)
@@ -273,20 +280,19 @@ async function withSources(
     renderer.sources.set(path, source)
     sources.push(...(await source).value)
   }
-  const byKind = groupBy(sources, ({ kind }) => kind)
-  const value = text.value.map((object) => ({
-    ...object,
-    origin: (sourceOf(object, byKind.get(object.kind) ?? []) ?? object).origin,
-  }))
+  const byName = groupBy(sources, (one) => `${one.kind} ${objectName(one)}`)
+  const value = text.value.map((object) => ({ ...object, origin: (sourceOf(object, byName) ?? object).origin }))
   return { ...text, value }
 }
 
+const objectName = ({ value }: RawObject): string => String(valueAtPath(value, 'metadata', 'name'))
+
 /** Finds the one source of a rendered object. A kustomization can add a prefix or a suffix to its name. */
-function sourceOf(object: RawObject, sources: readonly RawObject[]): RawObject | undefined {
-  const objectName = (one: RawObject): string => String(valueAtPath(one.value, 'metadata', 'name'))
-  const name = `-${objectName(object)}-`
-  const [longest, next] = sources
-    .filter((one) => name.includes(`-${objectName(one)}-`))
-    .toSorted((a, b) => objectName(b).length - objectName(a).length)
+function sourceOf(object: RawObject, byName: ReadonlyMap<string, readonly RawObject[]>): RawObject | undefined {
+  const words = objectName(object).split('-')
+  const names = words.flatMap((_, from) => words.slice(from).map((_, at) => words.slice(from, from + at + 1).join('-')))
+  const [longest, next] = [...new Set(names)]
+    .toSorted((a, b) => b.length - a.length)
+    .flatMap((name) => byName.get(`${object.kind} ${name}`) ?? [])
   return longest && next && objectName(next).length === objectName(longest).length ? undefined : longest
 }
