@@ -216,6 +216,14 @@ test('a review without objects says that policies have blocked calls, and nothin
 describe('a typed line is neither ignored nor widened', () => {
   const ofYard = 'policies/yard/portolan-access.txt'
 
+  test.each(['allow', 'deny'])('%s with a workload that no line defines fails until it is compiled', async (verb) => {
+    const shop = await closedSource({ ...sourceSketch, workloads: [...sourceSketch.workloads, 'shop/idle'] })
+    await shop.allow('shop/*', 'shop/db:5432')
+    shop.type(ofShop, `${verb} shop/idle -> shop/db:5432`)
+    const checked = await shop.compile('--check', '--from', './cluster.yaml')
+    expect([checked.code, (await print(shop)).code]).toEqual([1, 1])
+  })
+
   test('a new namespace gets cluster DNS from the other files', async () => {
     const shop = await closedSource()
     shop.write(ofYard, 'format 3\nnamespace yard\n')

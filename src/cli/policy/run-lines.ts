@@ -8,6 +8,7 @@ import { escapeControlCharacters } from '#base/text'
 import { terminalStyle } from '#cli/io'
 import { printDay } from '#flows/instant'
 import { accessFile } from '#policies/access/access-line'
+import { checkFiles } from '#policies/check/check-files'
 import { olderNamespacesAmong } from '#policies/source/convert-files'
 import type { LinesOutcome, LinesReport } from '#policies/source/lines-report'
 import type { KnownObjects, LinesSetting } from '#policies/source/lines-setting'
@@ -58,22 +59,23 @@ export async function runLines(
     )
   const runOn = (workspace: Workspace, objects: KnownObjects | undefined): LinesOutcome =>
     command.run(workspace, { today, objects, commandOf })
-  const decide = async (opened: OpenedLines): Promise<LinesOutcome & Pick<OpenedLines, 'store'>> => {
+  const decide = async (opened: OpenedLines): Promise<LinesOutcome & OpenedLines> => {
     const { store, workspace, base } = opened
     if (store.isPartial) {
       // The whole directory has the hints of an error, and the policies that are evaluated with objects.
       const outcome = undefinedOnError(() => runOn(workspace, undefined))
-      return outcome === undefined ? decide(await open()) : { ...outcome, store }
+      return outcome === undefined ? decide(await open()) : { ...outcome, ...opened }
     }
     if (!('connection' in action) && action.kind !== 'close') rejectEmptyDirectory(workspace, directory)
     if (base !== undefined) io.err(noteOnSharedBase(base))
     const places = { directory, manifests: findManifests(store.repository) }
-    return { ...(await withObjects(io, places, flags, (objects) => runOn(workspace, objects))), store }
+    return { ...(await withObjects(io, places, flags, (objects) => runOn(workspace, objects))), ...opened }
   }
   const {
     report: found,
     edited,
     store,
+    workspace: given,
   } = await decide(await open(namesObjects(flags) ? undefined : command.allowedEnds)).catch((error) =>
     Promise.reject(withRepair(error, directory)),
   )
@@ -82,7 +84,8 @@ export async function runLines(
   const files = listChangedFiles(edited, store)
   const changed = [...new Set(files.map(({ path }) => path))]
   // Another order of the lines, or their conversion, is no disagreement.
-  const paths = isCheck ? changed.filter((path) => !isReviewFile(path)) : changed
+  const policies = changed.filter((path) => !isReviewFile(path))
+  const paths = isCheck && (policies.length > 0 || changed.length === 0 || !isUncompiled(given)) ? policies : changed
   const warnings = found.warnings.filter(
     ({ kind }) => !isCheck || (kind !== 'converted' && kind !== 'comments-dropped'),
   )
@@ -115,6 +118,12 @@ export function settingOfDirectory(directory: string): LinesSetting & Pick<Lines
     commandOf: (verb, [client, server]) => `${shellCommand`portolan policy ${verb} ${client} ${server}`}${place}`,
     compileCommand: `portolan policy compile${place}`,
   }
+}
+
+/** A typed line can lack only its `workload` lines, for which `policy print` refuses the files too. */
+function isUncompiled(workspace: Workspace): boolean {
+  const verdict = undefinedOnError(() => checkFiles(workspace, { kind: 'directory' }))
+  return verdict?.conflicts.some(({ kind }) => kind === 'rules-differ') === true
 }
 
 /** `base` is set if the directory is in a base that several clusters share. */

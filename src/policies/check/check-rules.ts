@@ -75,8 +75,10 @@ function undefinedLinesOf({ file, line }: CompiledNamespace): readonly string[] 
   const { rows, context } = parseAccessOf(file)
   // Namespaces can share a file, and its first one reports it.
   if ([...context.namespaces.keys()][0] !== line.name) return []
+  // A denial without a date is typed, and nothing has tested it against the rules yet.
   return rows
-    .filter((row) => row.row.verb !== 'deny' && undefinedWordsOf(context, row).length > 0)
+    .filter(({ row }) => row.verb !== 'deny' || !row.fields.has('date'))
+    .filter((row) => undefinedWordsOf(context, row).length > 0)
     .map(({ text }) => text)
 }
 

@@ -22,11 +22,13 @@ export async function compareVerdicts(
   const isRefused = printed.status !== 0
   const isAdded = isRefused && (await directory.run(former, ['print'])).status === 0
   const change = isAdded ? await directory.reviewChange(former, files, record) : undefined
+  // An outdated copy of the decisions changes no access, so only `policy compile --check` fails for it.
+  const isOnlyCopy = /^NOT READY .*\nOutdated (?: +\S+default-deny\S+\n)+Next /.test(checked.error)
   const tests = {
     'the review passes a contradiction': review.status === 0 && contradicted.length > 0,
     'policy compile --check passes a contradiction': checked.status === 0 && contradicted.length > 0,
     'policy print passes a contradiction': !isRefused && contradicted.length > 0,
-    'policy compile --check fails READY files': review.status === 0 && checked.status !== 0,
+    'policy compile --check fails READY files': review.status === 0 && checked.status !== 0 && !isOnlyCopy,
     'policy print refuses what policy compile --check passes': isRefused && checked.status === 0,
     'policy apply disagrees with policy print': isRefused !== applied.error.includes('contradict each other'),
     'policy print refuses files in which the review finds no fault': isRefused && !hasFault(review),
