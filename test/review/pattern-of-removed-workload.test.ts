@@ -4,7 +4,7 @@ import { deployment } from '../support/cluster-sketch'
 import { call, closed, decisions } from '../support/stated-cases'
 
 test('a change that removes the workload of a pattern is advised to remove the pattern', async () => {
-  const { review, write, read, path, copyPolicies } = await closed()
+  const { review, run, write, read, path, copyPolicies } = await closed()
   await review('--allow', call)
   write('policies/web.yaml', deployment('shop/web'))
   write('policies/api.yaml', deployment('shop/api'))
@@ -21,5 +21,7 @@ test('a change that removes the workload of a pattern is advised to remove the p
   for (const file of files) if (file.includes('shop.web-')) write(`policies/${file}`, read(`base/${file}`))
   await review('--remove', item.id)
   expect(read(decisions)).not.toContain(call)
+  expect(await review('--base', './base')).toMatchObject({ code: 1, codes: ['workload-removed'] })
+  await run('policy', 'remove', '--workload', 'shop/web', './policies')
   expect(await review('--base', './base')).toMatchObject({ code: 0, items: [] })
 })
