@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs'
 import { type Ip, parseIp } from '#base/ip'
-import { emptyDirectory } from '#flows/directory'
+import { createContext } from '#diagnosis/context/context'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { dumpMaps } from '#network/cilium/maps/dump/dump-maps'
@@ -26,11 +26,10 @@ import { printRow } from '#network/policy/matrix/print-matrix'
 import { selectSlices } from '#network/services/endpointslices/select-slices'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import { parseManifestText } from '#objects/manifests/parse-text'
-import type { Cluster } from '#objects/model/cluster'
+import { type Cluster, emptyCluster } from '#objects/model/cluster'
 import type { EndpointSlice } from '#objects/model/endpoint-slice'
 import type { Pod } from '#objects/model/pod'
-import { generatePolicies } from '#policies/generate/generate-policies'
-import { addFlowsToCollector, createFlowCollector } from '#policies/record/gather-flows'
+import { queryGenerate } from '#query/policy/generate'
 import { buildMatrix } from '../test/support/model-shortcuts'
 import { bigFlows } from './big-flows'
 
@@ -107,9 +106,9 @@ if (step === 'flows') {
 }
 
 if (step === 'generate') {
-  const gathering = createFlowCollector(emptyDirectory)
-  overFlows('gather', (flows) => addFlowsToCollector(gathering, flows))
-  timed('generate', () => generatePolicies(gathering, { kind: 'networkpolicy', choice: {} }))
+  const query = queryGenerate(createContext({ cluster: emptyCluster }, {}), { kind: 'networkpolicy', allNamespaces: true })
+  overFlows('gather', (flows) => query.add(flows))
+  timed('generate', () => query.finish([]))
 }
 
 /** The time to generate the rows is excluded. */

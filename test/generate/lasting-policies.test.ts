@@ -42,12 +42,13 @@ describe('a job that did not run', () => {
     expect(err).toContain('Recorded 2026-12-20 06:00 to 2026-12-20 06:10 UTC (10 minutes)')
   })
 
-  test('is named in another namespace if its settings name a server', async () => {
+  test('gets the call that its settings declare, also from another namespace', async () => {
     const job = input('app.yaml').split('---\n').at(-1).replace('namespace: pay', 'namespace: ops')
     const other = saved(job.replace('image: settle', 'image: settle, env: [{name: DB_ADDR, value: "db.pay:5432"}]'))
-    expect((await run(`${netpol} --from @app.yaml --from ${other}`)).err).toContain(
-      'the draft denies DB_ADDR of CronJob ops/settle',
-    )
+    const policies = await draft(`${netpol} --from @app.yaml --from ${other}`)
+    const objects = `--from @app.yaml --from ${other} --from ${policies}`
+    expect(await run(`policy eval ops/cronjob/settle pay/db:5432 ${objects}`)).toMatchObject({ code: 0 })
+    expect(await run(`policy eval ops/cronjob/settle pay/web:8080 ${objects}`)).toMatchObject({ code: 1 })
   })
 
   test('keeps its rule in the policy that a draft replaces', async () => {

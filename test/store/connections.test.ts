@@ -2,11 +2,10 @@ import { expect, test } from 'vitest'
 import { exactDays } from '#broker/store/reads/connection-rollup'
 import { listPartitionDays } from '#broker/store/schema/partitions'
 import type { Store } from '#broker/store/store'
-import { emptyDirectory } from '#flows/directory'
+
 import { type FlowFilter, matchAllFlowsFilter } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
-import { generatePolicies } from '#policies/generate/generate-policies'
-import { addFlowsToCollector, createFlowCollector } from '#policies/record/gather-flows'
+import { generate } from '../support/observed'
 import { expectEqualReviews } from './compare-sums'
 import { describePostgres, describeStores } from './describe-stores'
 import { day, egress, ingest, noon, putPod, second } from './fixtures'
@@ -56,8 +55,7 @@ async function rowsOf(pages: AsyncIterable<readonly StoredFlow[]>): Promise<read
 }
 
 function policiesOf(rows: readonly StoredFlow[]): readonly string[] {
-  const gathering = addFlowsToCollector(createFlowCollector(emptyDirectory), rows)
-  return generatePolicies(gathering, { kind: 'networkpolicy', choice: {} }).policies.map(({ text }) => text)
+  return generate(rows).policies.map(({ text }) => text)
 }
 
 const hitsOf = (rows: readonly StoredFlow[]): number => rows.reduce((sum, { hits }) => sum + hits, 0)

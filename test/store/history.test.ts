@@ -2,10 +2,9 @@
 import { expect, test } from 'vitest'
 import { toKnownPod } from '#broker/directory-records'
 import { emptyDirectory } from '#flows/directory'
-import { generatePolicies } from '#policies/generate/generate-policies'
-import { addFlowsToCollector, createFlowCollector } from '#policies/record/gather-flows'
 import { printPodOwner } from '#wire/owner-record'
 import { readPostedPod } from '#wire/pod-record'
+import { generate as generateFrom } from '../support/observed'
 import { describeStores } from './describe-stores'
 import { allFlows, day, egress, ingest, noon, peerOf, putPod, second } from './fixtures'
 
@@ -29,12 +28,13 @@ describeStores('IP ownership history', (opened) => {
   }
   async function generate() {
     const { store } = opened()
-    const gathering = createFlowCollector({
+    const known = {
       ...emptyDirectory,
       pods: (await store.pods({}, page)).rows.map((one) => toKnownPod(printPodOwner(one))),
-    })
-    for await (const flows of store.streamConnections({ terms: [] })) addFlowsToCollector(gathering, flows)
-    const { policies, findings } = generatePolicies(gathering, { kind: 'networkpolicy', choice: {} })
+    }
+    const flows = []
+    for await (const rows of store.streamConnections({ terms: [] })) flows.push(...rows)
+    const { policies, findings } = generateFrom(flows, { known })
     return { text: policies.map(({ text }) => text).join(), codes: findings.map(({ code }) => code) }
   }
 

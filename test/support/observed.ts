@@ -1,4 +1,13 @@
 /** Short builders for flows and directories in tests. */
+import { createContext } from '#diagnosis/context/context'
+import { withCilium } from '#policies/record/flow-engine'
+import { emptyCluster } from '#objects/model/cluster'
+import { assumeProbes } from '#policies/assessment/assume-probes'
+import { collectEvidence } from '#policies/assessment/collect-evidence'
+import type { Need } from '#policies/needs/need'
+import { connectionFlowsOf } from '#policies/record/traffic-record'
+import { buildNeeds } from '#policies/needs/build-needs'
+import { proposedNeeds } from '#query/policy/proposed-needs'
 import { load } from 'js-yaml'
 import { type Directory, emptyDirectory, type KnownPod, type KnownService } from '#flows/directory'
 import { type Instant, parseInstant } from '#flows/instant'
@@ -106,8 +115,19 @@ export function generate(
   flows: readonly ObservedFlow[],
   { known = emptyDirectory, ...options }: Asked = {},
 ): GenerationResult {
-  const gathering = addFlowsToCollector(createFlowCollector(known), flows)
-  return generatePolicies(gathering, { kind: 'networkpolicy', choice: {}, ...options })
+  const gathering = createFlowCollector(known)
+addFlowsToCollector(gathering, connectionFlowsOf(gathering.ends.index, flows))
+  return generatePolicies(gathering, { kind: 'networkpolicy', choice: {}, needs: needsOf(flows, known, options.kind), ...options })
+}
+
+/** Returns the needs for which `generate` writes rules, in a cluster without objects. */
+export function needsOf(flows: readonly ObservedFlow[], known: Directory, kind?: PolicyKind): readonly Need[] {
+  const plain = createContext({ cluster: emptyCluster }, {})
+  const context = kind === 'ciliumnetworkpolicy' ? withCilium(plain) : plain
+  const collection = collectEvidence(context, {}, known)
+  collection.add(flows)
+  const evidence = assumeProbes(collection.finish([]))
+  return proposedNeeds(context, evidence, buildNeeds(context, evidence), () => true)
 }
 
 type Document = {

@@ -1,5 +1,8 @@
 /** Generates one policy per workload from collected flows, and verifies that the policies deny none of them. */
 
+import { createWorkloadPolicies } from './workload-policies'
+import { proposeRules } from './propose-rules'
+import { noteTraffic } from './note-traffic'
 import { type Finding, type ObjectRef, printRef } from '#base/finding'
 import { portableNameOf } from '#base/portable-name'
 import { compareText, joinWithLimit, pluralize } from '#base/text'
@@ -30,8 +33,6 @@ import { addRule, type RuleDraft, unintendedPeersOf } from '#policies/rules/rule
 import { allowDns, allowTunnelAddresses, rulesForDns } from '#policies/rules/standard-rules'
 import type { TargetWorkload, WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
 import { chooseTargets, isWorkloadSelected, type WorkloadFilter } from './choose-targets'
-import { completeDrafts } from './complete-drafts'
-import { draftRulesForWorkload } from './draft-rules-for-workload'
 import { type RecycledIpFilter, settleRecycledIps } from './recycled-ips'
 import { type DraftEngine, type VerifiedPolicies, verifyPolicies } from './verify-policies'
 
@@ -53,8 +54,8 @@ export type GenerateOptions = ClusterOptions & {
   /** Decides about the flows that the collector held back. By default, none of them gets a rule. */
   readonly recycledIps?: RecycledIpFilter
   readonly engine?: DraftEngine
-  /** The current needs of the same flows. Without them, the drafts have only the recorded peers. */
-  readonly needs?: readonly Need[]
+  /** The needs of the same flows that get a rule. */
+readonly needs: readonly Need[]
   /** A draft keeps the rules of the NetworkPolicy that it replaces. */
   readonly applied?: Cluster['networkPolicies']
 }
@@ -107,8 +108,10 @@ export function generatePolicies(
     ...chosen.filter(isWithheld).map(reportWithheld),
   ]
   const hasNameRules = usesFqdns === true && kind === 'ciliumnetworkpolicy'
-  const all = draftRulesForWorkload(collector, inventory, targets, hasNameRules)
-  completeDrafts(inventory, all, { needs: options.needs ?? [], usesFqdns: hasNameRules })
+  const drafts = createWorkloadPolicies(inventory, targets)
+  const { all } = drafts
+  proposeRules(inventory, drafts, { needs: options.needs, onHosts: [...collectedConnections(collector)].filter(({ own }) => own.isHostNetwork), isOmitted: recycled.isOmitted, usesFqdns: hasNameRules, takesDeclared: declared === undefined })
+noteTraffic(collector, inventory, drafts, hasNameRules)
   const publicClients = new Map(all.map((rules) => [rules, mergePublicClients(rules)]))
   const ofDeclared =
     declared === undefined || all.length === 0
@@ -125,7 +128,7 @@ export function generatePolicies(
     ...(merge === undefined ? [] : mergeRules(rules, merge)),
     ...publicClientFindings(rules),
     ...pinnedNameFindings(rules),
-    ...recycled.filter(({ object }) => object !== undefined && printRef(object) === printRef(rules.target)),
+    ...recycled.findings.filter(({ object }) => object !== undefined && printRef(object) === printRef(rules.target)),
     ...reportRules(rules, allowsDns === true),
   ])
   if (kind === 'networkpolicy') for (const { ingress } of all) allowTunnelAddresses(ingress, options.tunnelAddresses)

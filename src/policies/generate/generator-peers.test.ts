@@ -228,7 +228,7 @@ describe('a rule for a reusable IP', () => {
     generate(...given).findings.flatMap(({ code, message }) => (code === 'generate.unattributed-peer' ? message : []))
 
   test.each([
-    ['last owned by pod shop/gone', rejected, directory()],
+    ['pod shop/gone, for which no selector is known', rejected, directory()],
     ['later owned by pod shop/web-1', observed({ peer: null }), later],
     ['pod shop/web-1, for which no selector is known', observed({ peer: { labels: null } }), directory()],
   ])('a CIDR rule for a reusable pod IP gets a warning with the note "%s"', (note, flow, known) => {

@@ -31,9 +31,9 @@ export function settleRecycledIps(
   collector: FlowCollector,
   inventory: () => PodInventory,
   filter: RecycledIpFilter,
-): readonly Finding[] {
+): { readonly findings: readonly Finding[]; readonly isOmitted: (fact: ObservedConnection) => boolean } {
   const held = collector.recycledFlows?.splice(0) ?? []
-  if (held.length === 0) return []
+  if (held.length === 0) return { findings: [], isOmitted: () => false }
   const recorded = filter === 'all' ? new Set<string>() : recordedDenials(collector, inventory())
   const running = groupBy(
     collector.ends.index.pods
@@ -55,7 +55,7 @@ export function settleRecycledIps(
     filter === 'all'
       ? 'the recorded peer is unknown and the IP was reassigned'
       : 'the recorded peer is unknown, and the pod that has the IP now is denied today'
-  return [...groupBy(omitted, ({ own }) => keyOf(own)).values()].map((members) => {
+  const findings = [...groupBy(omitted, ({ own }) => keyOf(own)).values()].map((members) => {
     const [{ own }] = members
     const notes = [...new Set(members.map(({ note }) => note))].sort(compareText)
     return generateFinding('generate.recycled-ip', {
@@ -65,8 +65,15 @@ export function settleRecycledIps(
         ...lastingWorkload(own.workload ?? { kind: 'Pod', name: own.name }),
         namespace: own.namespace ?? '',
       },
-    })
-  })
+    }) })
+  const keys = new Set(
+    [...omitted].map(({ flow, own, address }) =>
+      [keyOf(own), address, flow.direction === 'EGRESS', connectedPort(flow), flow.protocol].join(' '),
+    ),
+  )
+  const hasKey = ({ own, peer: { identity }, isEgress, port, protocol }: ObservedConnection): boolean =>
+    'address' in identity && keys.has([keyOf(own), identity.address, isEgress, port, protocol].join(' '))
+  return { findings, isOmitted: hasKey }
 }
 
 type PodOfAddress = { readonly namespace: string | null; readonly name: string; readonly workload: Workload | null }

@@ -34,9 +34,14 @@ export type WantedRules = {
   readonly namePolicyKind?: NamePolicyKind | undefined
 }
 
-export function rulesOfUses(inventory: PodInventory, wanted: WantedRules, kind: PolicyKind): readonly Rule[] {
+export function rulesOfUses(inventory: PodInventory, wanted: WantedRules, kind: PolicyKind): readonly PeerRule[] {
+  return joinAddresses(rulesOfEachUse(inventory, wanted, kind))
+}
+
+/** Returns a rule for each single address, with its comments. */
+export function rulesOfEachUse(inventory: PodInventory, wanted: WantedRules, kind: PolicyKind): readonly PeerRule[] {
   const { direction, uses, named, widePeer, isPortOnly, hasNameRules, namePolicyKind } = wanted
-  const rulesOf = (use: Use): readonly Rule[] => {
+  const rulesOf = (use: Use): readonly PeerRule[] => {
     const ofService = direction === 'egress' && rulesOfSeenService(inventory, use.pair.target.via, use.pair.protocol)
     if (ofService)
       return wanted.namesGroup && named ? [...ofService, { peer: named, ports: portsOf(wanted, {}) }] : ofService
@@ -54,10 +59,10 @@ export function rulesOfUses(inventory: PodInventory, wanted: WantedRules, kind: 
         canHaveName(namePolicyKind, byName.name) &&
         ports.every((port) => canHavePort(namePolicyKind, port))
       const exact = (fitsNamePolicy && byName) || peerFor(kind, rule.peer, use, hasNameRules)
-      return { peer: isPortOnly ? everyone : (widePeer ?? exact), ports }
+      return { ...rule, peer: isPortOnly ? everyone : (widePeer ?? exact), ports }
     })
   }
-  return joinAddresses(uses.flatMap(rulesOf))
+  return uses.flatMap(rulesOf)
 }
 
 const everyone: RulePeer = { kind: 'anywhere', entities: ['all'] }
@@ -91,10 +96,10 @@ function nameOf(peer: RulePeer, { pair }: Use): RulePeer | undefined {
     : undefined
 }
 
-type Rule = Pick<PeerRule, 'peer' | 'ports'>
+
 
 /** Joins the rules for single addresses that have the same ports. */
-function joinAddresses(rules: readonly Rule[]): readonly Rule[] {
+function joinAddresses(rules: readonly PeerRule[]): readonly PeerRule[] {
   return [...groupBy(rules, ({ peer, ports }) => peer.kind === 'address' && JSON.stringify(ports))].flatMap(
     ([key, same]) => {
       const addresses = [...new Set(same.flatMap(({ peer }) => (peer.kind === 'address' ? peer.address : [])))].sort()

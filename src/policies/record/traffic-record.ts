@@ -1,5 +1,6 @@
 /** Adds up flows without losing any: each one becomes a connection, or is set aside with the reason. */
 
+import type { DirectoryIndex } from '#flows/directory'
 import { getOrAdd } from '#base/get-or-add'
 import { parseIp } from '#base/ip'
 import { parsePrefixOrIp } from '#base/prefix'
@@ -92,4 +93,9 @@ export function isFromOwnNode(ends: EndpointPool, flow: ObservedFlow): boolean {
         word === ip?.words[place] || (place === length - 1 && range.includes('/') && word + 1 === ip?.words[place]),
     ),
   )
+}
+
+/** Returns the flows that become connections of a record, with the clients that it finds for them. */
+export function connectionFlowsOf(index: DirectoryIndex, flows: readonly ObservedFlow[]): readonly ObservedFlow[] {
+  return flows.map((flow) => withFormerClient(index, flow)).filter((flow) => leftoverOf(index, flow) === undefined)
 }

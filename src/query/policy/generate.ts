@@ -1,5 +1,7 @@
 /** The `generate` query: least-privilege policies from recorded flows and declared dependencies, checked against both. */
 
+import { connectionFlowsOf } from '#policies/record/traffic-record'
+import { proposedNeeds } from './proposed-needs'
 import { didYouMean } from '#base/closest-name'
 import { distinctValues } from '#base/distinct-values'
 import { type Finding, printRef } from '#base/finding'
@@ -38,7 +40,6 @@ import type { PolicyVerification } from '#policies/generate/verify-policies'
 import { buildNeeds } from '#policies/needs/build-needs'
 import { declaredTraffic } from '#policies/needs/declared-traffic'
 import type { Need } from '#policies/needs/need'
-import { isCurrent } from '#policies/needs/need'
 import { withCilium, withEngineOfFlows, withOnlyPolicies } from '#policies/record/flow-engine'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { addFlowsToCollector, createFlowCollector, type FlowCollector } from '#policies/record/gather-flows'
@@ -122,7 +123,7 @@ export function queryGenerate(
     add: (flows) => {
       context = withEngineOfFlows(context, flows)
       extendRecordedPeriod(recorded, flows)
-      addFlowsToCollector(collector, flows)
+      addFlowsToCollector(collector, connectionFlowsOf(collector.ends.index, flows))
       collection.add(flows)
     },
     finish: (parseFindings) => {
@@ -134,8 +135,8 @@ export function queryGenerate(
       const unusual = findUnusual(evidence, needs, finder)
       const unexplained = unexplainedAmong(unusual)
       withholdNeeds(context, collector, evidence, unexplained)
-      const isAllowed = (need: Need): boolean =>
-        isCurrent(need) && !finder?.ofNeed(need) && ![need, need.standIn].some((one) => one && unexplained.has(one))
+      const isPermitted = (need: Need): boolean =>
+          !finder?.ofNeed(need) && ![need, need.standIn].some((one) => one && unexplained.has(one))
       const traffic = request.declared
         ? declaredTraffic(usesFqdns ? withCilium(context) : context, { usesFqdns, hasFlows: period !== undefined })
         : undefined
@@ -144,7 +145,7 @@ export function queryGenerate(
         ...clusterOptionsOf(context),
         kind: request.kind,
         choice,
-        needs: [...needs.all.values()].filter(isAllowed),
+        needs: proposedNeeds(context, evidence, needs, isPermitted),
         declared: traffic?.filter((one) => !finder?.ofDeclared(one)),
         allowsDns: request.allowDns === true || request.declared === true,
         usesFqdns,
