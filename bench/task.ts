@@ -106,7 +106,10 @@ if (step === 'flows') {
 }
 
 if (step === 'generate') {
-  const query = queryGenerate(createContext({ cluster: emptyCluster }, {}), { kind: 'networkpolicy', allNamespaces: true })
+  const query = queryGenerate(createContext({ cluster: emptyCluster }, {}), {
+    kind: 'networkpolicy',
+    allNamespaces: true,
+  })
   overFlows('gather', (flows) => query.add(flows))
   timed('generate', () => query.finish([]))
 }

@@ -1,21 +1,22 @@
 /** Short builders for flows and directories in tests. */
-import { createContext } from '#diagnosis/context/context'
-import { withCilium } from '#policies/record/flow-engine'
-import { emptyCluster } from '#objects/model/cluster'
-import { assumeProbes } from '#policies/assessment/assume-probes'
-import { collectEvidence } from '#policies/assessment/collect-evidence'
-import type { Need } from '#policies/needs/need'
-import { connectionFlowsOf } from '#policies/record/traffic-record'
-import { buildNeeds } from '#policies/needs/build-needs'
-import { proposedNeeds } from '#query/policy/proposed-needs'
+
 import { load } from 'js-yaml'
+import { createContext } from '#diagnosis/context/context'
 import { type Directory, emptyDirectory, type KnownPod, type KnownService } from '#flows/directory'
 import { type Instant, parseInstant } from '#flows/instant'
 import type { ObservedFlow, ObservedPeer } from '#flows/observed-flow'
+import { emptyCluster } from '#objects/model/cluster'
+import { assumeProbes } from '#policies/assessment/assume-probes'
+import { collectEvidence } from '#policies/assessment/collect-evidence'
 import type { WorkloadFilter } from '#policies/generate/choose-targets'
 import { type GenerateOptions, type GenerationResult, generatePolicies } from '#policies/generate/generate-policies'
+import { buildNeeds } from '#policies/needs/build-needs'
+import type { Need } from '#policies/needs/need'
+import { withCilium } from '#policies/record/flow-engine'
 import { addFlowsToCollector, createFlowCollector } from '#policies/record/gather-flows'
 import type { PolicyKind } from '#policies/record/policy-name'
+import { connectionFlowsOf } from '#policies/record/traffic-record'
+import { proposedNeeds } from '#query/policy/proposed-needs'
 
 export const at = (text: string): Instant => parseInstant(text) ?? Number.NaN
 
@@ -116,8 +117,13 @@ export function generate(
   { known = emptyDirectory, ...options }: Asked = {},
 ): GenerationResult {
   const gathering = createFlowCollector(known)
-addFlowsToCollector(gathering, connectionFlowsOf(gathering.ends.index, flows))
-  return generatePolicies(gathering, { kind: 'networkpolicy', choice: {}, needs: needsOf(flows, known, options.kind), ...options })
+  addFlowsToCollector(gathering, connectionFlowsOf(gathering.ends.index, flows))
+  return generatePolicies(gathering, {
+    kind: 'networkpolicy',
+    choice: {},
+    needs: needsOf(flows, known, options.kind),
+    ...options,
+  })
 }
 
 /** Returns the needs for which `generate` writes rules, in a cluster without objects. */

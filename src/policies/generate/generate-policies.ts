@@ -1,8 +1,5 @@
 /** Generates one policy per workload from collected flows, and verifies that the policies deny none of them. */
 
-import { createWorkloadPolicies } from './workload-policies'
-import { proposeRules } from './propose-rules'
-import { noteTraffic } from './note-traffic'
 import { type Finding, type ObjectRef, printRef } from '#base/finding'
 import { portableNameOf } from '#base/portable-name'
 import { compareText, joinWithLimit, pluralize } from '#base/text'
@@ -33,8 +30,11 @@ import { addRule, type RuleDraft, unintendedPeersOf } from '#policies/rules/rule
 import { allowDns, allowTunnelAddresses, rulesForDns } from '#policies/rules/standard-rules'
 import type { TargetWorkload, WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
 import { chooseTargets, isWorkloadSelected, type WorkloadFilter } from './choose-targets'
+import { noteTraffic } from './note-traffic'
+import { proposeRules } from './propose-rules'
 import { type RecycledIpFilter, settleRecycledIps } from './recycled-ips'
 import { type DraftEngine, type VerifiedPolicies, verifyPolicies } from './verify-policies'
+import { createWorkloadPolicies } from './workload-policies'
 
 export type { PolicyKind } from '#policies/record/policy-name'
 
@@ -55,7 +55,7 @@ export type GenerateOptions = ClusterOptions & {
   readonly recycledIps?: RecycledIpFilter
   readonly engine?: DraftEngine
   /** The needs of the same flows that get a rule. */
-readonly needs: readonly Need[]
+  readonly needs: readonly Need[]
   /** A draft keeps the rules of the NetworkPolicy that it replaces. */
   readonly applied?: Cluster['networkPolicies']
 }
@@ -110,8 +110,14 @@ export function generatePolicies(
   const hasNameRules = usesFqdns === true && kind === 'ciliumnetworkpolicy'
   const drafts = createWorkloadPolicies(inventory, targets)
   const { all } = drafts
-  proposeRules(inventory, drafts, { needs: options.needs, onHosts: [...collectedConnections(collector)].filter(({ own }) => own.isHostNetwork), isOmitted: recycled.isOmitted, usesFqdns: hasNameRules, takesDeclared: declared === undefined })
-noteTraffic(collector, inventory, drafts, hasNameRules)
+  proposeRules(inventory, drafts, {
+    needs: options.needs,
+    onHosts: [...collectedConnections(collector)].filter(({ own }) => own.isHostNetwork),
+    isOmitted: recycled.isOmitted,
+    usesFqdns: hasNameRules,
+    takesDeclared: declared === undefined,
+  })
+  noteTraffic(collector, inventory, drafts, hasNameRules)
   const publicClients = new Map(all.map((rules) => [rules, mergePublicClients(rules)]))
   const ofDeclared =
     declared === undefined || all.length === 0

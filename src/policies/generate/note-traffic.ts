@@ -1,20 +1,18 @@
 /** Notes what the flows show besides the rules: failed connections, and peers that a rule can name only in part. */
 
-import type { FlowCollector } from '#policies/record/gather-flows'
-import type { PodInventory } from '#policies/record/select-pods'
-import type { WorkloadPolicies } from './workload-policies'
-import { collectedConnections } from '#policies/record/gather-flows'
-import type { WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
-import type { ObservedConnection } from '#policies/record/gather-flows'
-import { serviceWithoutBackends } from '#policies/rules/peer-rules'
-import { worldAddress } from '#flows/address'
 import { getOrAdd } from '#base/get-or-add'
-import { portText } from '#policies/rules/rule-draft'
-import { backendsOf } from '#flows/service-backends'
-import { ownerOfPod } from '#policies/record/pod-owners'
-import { rulesOfPeer } from '#policies/rules/peer-rules'
+import { worldAddress } from '#flows/address'
 import type { PeerEndpoint } from '#flows/intern-endpoints'
+import { backendsOf } from '#flows/service-backends'
 import { nameOfWorkload } from '#network/policy/audit/flow-endpoints'
+import type { FlowCollector, ObservedConnection } from '#policies/record/gather-flows'
+import { collectedConnections } from '#policies/record/gather-flows'
+import { ownerOfPod } from '#policies/record/pod-owners'
+import type { PodInventory } from '#policies/record/select-pods'
+import { rulesOfPeer, serviceWithoutBackends } from '#policies/rules/peer-rules'
+import { portText } from '#policies/rules/rule-draft'
+import type { WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
+import type { WorkloadPolicies } from './workload-policies'
 
 export function noteTraffic(
   collector: FlowCollector,
@@ -30,7 +28,12 @@ export function noteTraffic(
   }
 }
 
-function noteAllowed(inventory: PodInventory, policy: WorkloadRuleDrafts, fact: ObservedConnection, usesFqdns: boolean): void {
+function noteAllowed(
+  inventory: PodInventory,
+  policy: WorkloadRuleDrafts,
+  fact: ObservedConnection,
+  usesFqdns: boolean,
+): void {
   const { identity } = fact.peer
   const unknown = serviceWithoutBackends(inventory, identity, fact)
   if (unknown !== undefined) policy.unknownBackends.add(unknown)
@@ -52,14 +55,21 @@ function noteRefused({ refused, deniedClients }: WorkloadRuleDrafts, fact: Obser
 
 /** No merged rule may admit these pods. */
 function noteDeniedPods(inventory: PodInventory, policies: WorkloadPolicies, fact: ObservedConnection): void {
-  const { own, peer: { identity }, isEgress } = fact
+  const {
+    own,
+    peer: { identity },
+    isEgress,
+  } = fact
   if (identity.kind === 'address' || identity.kind === 'unattributed') {
     const port = { port: fact.port, protocol: fact.protocol }
     for (const { deniedPods } of policies.ofRecorder(own)) deniedPods.push({ isEgress, port })
   }
   if (identity.kind !== 'pod' && identity.kind !== 'service') return
   const { namespace } = identity
-  const pods = identity.kind === 'pod' ? [identity] : identity.selector && backendsOf(inventory.index, namespace, identity.selector)
+  const pods =
+    identity.kind === 'pod'
+      ? [identity]
+      : identity.selector && backendsOf(inventory.index, namespace, identity.selector)
   const atPeer = (pods ?? []).flatMap((pod) => policies.ofOwner(ownerOfPod(inventory, pod)))
   for (const port of rulesOfPeer(inventory, identity, fact).flatMap(({ ports }) => ports)) {
     for (const { deniedPods } of policies.ofRecorder(own)) deniedPods.push({ isEgress, namespace, port })

@@ -1,49 +1,41 @@
 /** Gives each policy the rules that the review proposes for the needs of its workload. */
 
+import { dnsPort } from '#flows/identify-peer'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import { matchesSelector } from '#objects/model/selector'
+import { directions, isPing } from '#policies/access/access'
+import { isClusterDns } from '#policies/needs/dns-needs'
+import type { Need, Use } from '#policies/needs/need'
+import { keyOfNeed, ownersOf, rulesOfUse, subjectOf, workloadEnd } from '#policies/needs/need'
 import { rulesOfEachUse } from '#policies/plans/rules-of-uses'
-import { ownersOf } from '#policies/needs/need'
-import type { Need } from '#policies/needs/need'
 import type { ObservedConnection } from '#policies/record/gather-flows'
 import type { PodInventory } from '#policies/record/select-pods'
-import type { WorkloadPolicies } from './workload-policies'
-import { isPing } from '#policies/access/access'
-import { directions } from '#policies/access/access'
-import { subjectOf } from '#policies/needs/need'
-import { rulePeerOfOwner } from '#policies/rules/peer-rules'
-import type { Use } from '#policies/needs/need'
-import { rulesOfUse } from '#policies/needs/need'
-import { matchesSelector } from '#objects/model/selector'
 import { ownersMatching } from '#policies/record/select-pods'
-import { keyOfNeed } from '#policies/needs/need'
-import { workloadEnd } from '#policies/needs/need'
-import type { Direction } from '#network/policy/rules/policy-rule'
-import type { WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
-import type { PeerRule } from '#policies/rules/peer-rules'
-import { addRule } from '#policies/rules/rule-draft'
-import { isClusterDns } from '#policies/needs/dns-needs'
-import { dnsPort } from '#flows/identify-peer'
-import { portText } from '#policies/rules/rule-draft'
 import { describeUnselectablePeer } from '#policies/record/unattributed-peers'
-import { rulesOfPeer } from '#policies/rules/peer-rules'
+import type { PeerRule } from '#policies/rules/peer-rules'
+import { rulePeerOfOwner, rulesOfPeer } from '#policies/rules/peer-rules'
+import { addRule, portText } from '#policies/rules/rule-draft'
+import type { WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
+import type { WorkloadPolicies } from './workload-policies'
 
 export type Proposal = {
   /** The needs to allow. Their owners can be those of another inventory of the same flows. */
   readonly needs: readonly Need[]
   /** The connections that pods on the host network have recorded. */
-readonly onHosts: readonly ObservedConnection[]
-/** True for a connection of those needs that must get no rule. */
+  readonly onHosts: readonly ObservedConnection[]
+  /** True for a connection of those needs that must get no rule. */
   readonly isOmitted: (fact: ObservedConnection) => boolean
   readonly usesFqdns: boolean
-/** False if the caller adds the declared connections itself, with those to other peers than workloads. */
-readonly takesDeclared: boolean
+  /** False if the caller adds the declared connections itself, with those to other peers than workloads. */
+  readonly takesDeclared: boolean
 }
 
 export function proposeRules(inventory: PodInventory, policies: WorkloadPolicies, proposal: Proposal): void {
   addAsRecorded(inventory, policies, proposal)
-const allowed = new Set(proposal.needs.map(({ key }) => key))
+  const allowed = new Set(proposal.needs.map(({ key }) => key))
   for (const need of proposal.needs) {
     if (isPing(need) && inventory.kind === 'networkpolicy') continue
-    
+
     const uses = usesToAllow(need, proposal).filter(({ fact }) => fact === undefined || !proposal.isOmitted(fact))
     for (const direction of uses.length === 0 ? [] : directions) {
       const { owner } = subjectOf(need, direction)
@@ -61,7 +53,11 @@ const allowed = new Set(proposal.needs.map(({ key }) => key))
         const wanted = { need, direction, uses: [use], named: named?.peer, hasNameRules: proposal.usesFqdns }
         for (const rule of rulesOfEachUse(inventory, wanted, inventory.kind))
           for (const subject of subjects)
-            addProposed(subject, { fact: use.fact, direction, isDns: isClusterDns(need) }, { ...named, ...rule, comments: [...(rule.comments ?? []), ...commentsOf(need, use)] })
+            addProposed(
+              subject,
+              { fact: use.fact, direction, isDns: isClusterDns(need) },
+              { ...named, ...rule, comments: [...(rule.comments ?? []), ...commentsOf(need, use)] },
+            )
       }
     }
   }
@@ -69,13 +65,13 @@ const allowed = new Set(proposal.needs.map(({ key }) => key))
 
 /** A range admits more than the cluster has today, so only the user can choose one, in the review. */
 function usesToAllow(need: Need, { takesDeclared }: Proposal): readonly Use[] {
-const { uses, endedUses = [], bundle } = need
+  const { uses, endedUses = [], bundle } = need
   const isOfKnownNode = ({ peer }: Use): boolean =>
     peer?.kind === 'recorded' && peer.identity.kind === 'host' && peer.identity.node !== null
   return [...uses, ...endedUses.map(({ use }) => use)].filter((use) => {
     const { fact, peer, isProbe, isGuess, addresses } = use
     if (fact !== undefined) return fact.isAllowed
-if (peer?.kind !== 'recorded') return takesDeclared && ownersOf(need).length === 2 && !bundle?.isStandard
+    if (peer?.kind !== 'recorded') return takesDeclared && ownersOf(need).length === 2 && !bundle?.isStandard
     return bundle?.widening === undefined ? !isProbe && !isGuess && addresses === undefined : isOfKnownNode(use)
   })
 }
@@ -94,7 +90,11 @@ function namesAllowedBackends(inventory: PodInventory, need: Need, use: Use, all
   )
 }
 
-type ProposedUse = { readonly fact: ObservedConnection | undefined; readonly direction: Direction; readonly isDns?: boolean }
+type ProposedUse = {
+  readonly fact: ObservedConnection | undefined
+  readonly direction: Direction
+  readonly isDns?: boolean
+}
 
 function addProposed(subject: WorkloadRuleDrafts, { fact, direction, isDns }: ProposedUse, rule: PeerRule): void {
   const isOwn = fact?.isEgress === (direction === 'egress')
@@ -126,7 +126,11 @@ function ownerNotes({ peer: { identity }, owners }: ObservedConnection): Iterabl
  * The review writes no rule if the endpoints of a Service are unknown, nor for a pod on the host network.
  * A draft allows what was recorded there, and warns.
  */
-function addAsRecorded(inventory: PodInventory, policies: WorkloadPolicies, { needs, onHosts, isOmitted }: Proposal): void {
+function addAsRecorded(
+  inventory: PodInventory,
+  policies: WorkloadPolicies,
+  { needs, onHosts, isOmitted }: Proposal,
+): void {
   const unevaluated = needs
     .flatMap(({ unevaluated, facts }) => (unevaluated === undefined ? [] : facts))
     .filter((one): one is ObservedConnection => 'peer' in one && 'own' in one)

@@ -65,7 +65,8 @@ export function settleRecycledIps(
         ...lastingWorkload(own.workload ?? { kind: 'Pod', name: own.name }),
         namespace: own.namespace ?? '',
       },
-    }) })
+    })
+  })
   const keys = new Set(
     [...omitted].map(({ flow, own, address }) =>
       [keyOf(own), address, flow.direction === 'EGRESS', connectedPort(flow), flow.protocol].join(' '),

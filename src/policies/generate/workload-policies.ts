@@ -1,16 +1,15 @@
 /** The policies that `generate` writes, by the pods that they select. */
 
-import type { WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
-import type { PodOwner } from '#policies/record/pod-owners'
-import type { LocalEndpoint } from '#flows/intern-endpoints'
-import type { PodInventory } from '#policies/record/select-pods'
-import type { TargetWorkload } from '#policies/rules/workload-drafts'
-import { emptyRuleDrafts } from '#policies/rules/workload-drafts'
-import { keyOfWorkload } from '#policies/store/lines/workload-line'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import type { LocalEndpoint } from '#flows/intern-endpoints'
 import { matchesSelector } from '#objects/model/selector'
+import type { PodOwner } from '#policies/record/pod-owners'
 import { ownerOfPod } from '#policies/record/pod-owners'
+import type { PodInventory } from '#policies/record/select-pods'
+import type { TargetWorkload, WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
+import { emptyRuleDrafts } from '#policies/rules/workload-drafts'
+import { keyOfWorkload } from '#policies/store/lines/workload-line'
 
 export type WorkloadPolicies = {
   readonly all: readonly WorkloadRuleDrafts[]

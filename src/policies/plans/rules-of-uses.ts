@@ -96,8 +96,6 @@ function nameOf(peer: RulePeer, { pair }: Use): RulePeer | undefined {
     : undefined
 }
 
-
-
 /** Joins the rules for single addresses that have the same ports. */
 function joinAddresses(rules: readonly PeerRule[]): readonly PeerRule[] {
   return [...groupBy(rules, ({ peer, ports }) => peer.kind === 'address' && JSON.stringify(ports))].flatMap(

@@ -1,12 +1,11 @@
 /** Adds up flows without losing any: each one becomes a connection, or is set aside with the reason. */
 
-import type { DirectoryIndex } from '#flows/directory'
 import { getOrAdd } from '#base/get-or-add'
 import { parseIp } from '#base/ip'
 import { parsePrefixOrIp } from '#base/prefix'
 import type { Context } from '#diagnosis/context/context'
 import { unverifiedNamespace } from '#flows/capture-gaps'
-import type { Directory } from '#flows/directory'
+import type { Directory, DirectoryIndex } from '#flows/directory'
 import { isLinkLocal } from '#flows/identify-peer'
 import { connectedPort, type EndpointPool, localEndpointOf, peerEndpointOf } from '#flows/intern-endpoints'
 import { leftoverOf, withFormerClient } from '#flows/leftover'

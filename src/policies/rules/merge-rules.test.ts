@@ -71,7 +71,7 @@ test('with --no-recycled-ips, a reused IP gets no rule, and a warning names its 
     generatePolicies(addFlowsToCollector(createFlowCollector(directory({ pods: [later] }), omitsRecycledIps), [flow]), {
       kind: 'networkpolicy',
       choice: {},
-needs: needsOf([flow], directory({ pods: [later] })),
+      needs: needsOf([flow], directory({ pods: [later] })),
     })
   expect(generateWith(false).policies[0]?.text).toContain('10.244.1.31/32')
   const { policies, findings, proof } = generateWith(true)
@@ -108,7 +108,7 @@ test.each([
     const { policies, findings } = generatePolicies(collector, {
       kind: 'networkpolicy',
       choice: {},
-needs: needsOf([flow], directory({ pods: [later] })),
+      needs: needsOf([flow], directory({ pods: [later] })),
       recycledIps: ({ peer }) => isDenied && peer?.name === 'report',
     })
     expect(policies.some(({ text }) => text.includes('10.244.1.31/32'))).toBe(isKept)

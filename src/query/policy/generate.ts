@@ -1,7 +1,5 @@
 /** The `generate` query: least-privilege policies from recorded flows and declared dependencies, checked against both. */
 
-import { connectionFlowsOf } from '#policies/record/traffic-record'
-import { proposedNeeds } from './proposed-needs'
 import { didYouMean } from '#base/closest-name'
 import { distinctValues } from '#base/distinct-values'
 import { type Finding, printRef } from '#base/finding'
@@ -45,6 +43,7 @@ import type { FlowQuery } from '#policies/record/flow-query'
 import { addFlowsToCollector, createFlowCollector, type FlowCollector } from '#policies/record/gather-flows'
 import { ownerOfPod } from '#policies/record/pod-owners'
 import type { PolicyKind } from '#policies/record/policy-name'
+import { connectionFlowsOf } from '#policies/record/traffic-record'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import type { MergeMode } from '#policies/rules/merge-rules'
@@ -58,6 +57,7 @@ import {
   withholdNeeds,
 } from './draft-blocks'
 import { findUnusual, reportChanging, reportUnusual, unexplainedAmong } from './draft-findings'
+import { proposedNeeds } from './proposed-needs'
 
 export type GenerateRequest = {
   readonly kind: PolicyKind
@@ -136,7 +136,7 @@ export function queryGenerate(
       const unexplained = unexplainedAmong(unusual)
       withholdNeeds(context, collector, evidence, unexplained)
       const isPermitted = (need: Need): boolean =>
-          !finder?.ofNeed(need) && ![need, need.standIn].some((one) => one && unexplained.has(one))
+        !finder?.ofNeed(need) && ![need, need.standIn].some((one) => one && unexplained.has(one))
       const traffic = request.declared
         ? declaredTraffic(usesFqdns ? withCilium(context) : context, { usesFqdns, hasFlows: period !== undefined })
         : undefined

@@ -1,15 +1,11 @@
 /** Chooses the needs for which `generate` writes the rules of the review. */
 
 import type { Context } from '#diagnosis/context/context'
-import type { Evidence } from '#policies/assessment/collect-evidence'
-import type { ClusterNeeds } from '#policies/needs/need'
-import type { Need } from '#policies/needs/need'
-import { createLedger } from '#policies/standing/ledger'
 import { preparedPoliciesOf } from '#diagnosis/context/prepared-policies'
-import { isDeclared } from '#policies/needs/need'
-import { ownersOf } from '#policies/needs/need'
-import { hasOnlyFailed } from '#policies/needs/need'
-import { hasWorked } from '#policies/needs/need'
+import type { Evidence } from '#policies/assessment/collect-evidence'
+import type { ClusterNeeds, Need } from '#policies/needs/need'
+import { hasOnlyFailed, hasWorked, isDeclared, ownersOf } from '#policies/needs/need'
+import { createLedger } from '#policies/standing/ledger'
 
 /**
  * Returns those that have worked, and the declared calls between workloads that the applied policies allow.
@@ -30,6 +26,7 @@ export function proposedNeeds(
     !hasOnlyFailed(need) &&
     today.verdictOf(need).kind === 'allowed'
   const isProposed = (need: Need): boolean =>
-    isPermitted(need) && (hasWorked(need) || (need.follows === undefined ? isDeclaredCall(need) : isProposed(need.follows)))
+    isPermitted(need) &&
+    (hasWorked(need) || (need.follows === undefined ? isDeclaredCall(need) : isProposed(need.follows)))
   return [...needs.all.values()].filter(isProposed)
 }
