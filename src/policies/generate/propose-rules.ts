@@ -18,7 +18,7 @@ import { addRule, portText } from '#policies/rules/rule-draft'
 import type { WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
 import type { WorkloadPolicies } from './workload-policies'
 
-export type Proposal = {
+export type ProposedTraffic = {
   /** The needs to allow. Their owners can be those of another inventory of the same flows. */
   readonly needs: readonly Need[]
   /** The connections that pods on the host network have recorded. */
@@ -30,7 +30,7 @@ export type Proposal = {
   readonly takesDeclared: boolean
 }
 
-export function proposeRules(inventory: PodInventory, policies: WorkloadPolicies, proposal: Proposal): void {
+export function proposeRules(inventory: PodInventory, policies: WorkloadPolicies, proposal: ProposedTraffic): void {
   addAsRecorded(inventory, policies, proposal)
   const allowed = new Set(proposal.needs.map(({ key }) => key))
   for (const need of proposal.needs) {
@@ -64,7 +64,7 @@ export function proposeRules(inventory: PodInventory, policies: WorkloadPolicies
 }
 
 /** A range admits more than the cluster has today, so only the user can choose one, in the review. */
-function usesToAllow(need: Need, { takesDeclared }: Proposal): readonly Use[] {
+function usesToAllow(need: Need, { takesDeclared }: ProposedTraffic): readonly Use[] {
   const { uses, endedUses = [], bundle } = need
   const isOfKnownNode = ({ peer }: Use): boolean =>
     peer?.kind === 'recorded' && peer.identity.kind === 'host' && peer.identity.node !== null
@@ -129,7 +129,7 @@ function ownerNotes({ peer: { identity }, owners }: ObservedConnection): Iterabl
 function addAsRecorded(
   inventory: PodInventory,
   policies: WorkloadPolicies,
-  { needs, onHosts, isOmitted }: Proposal,
+  { needs, onHosts, isOmitted }: ProposedTraffic,
 ): void {
   const unevaluated = needs
     .flatMap(({ unevaluated, facts }) => (unevaluated === undefined ? [] : facts))
