@@ -1,4 +1,5 @@
-# Read-only roles for groups of Portolan commands. See docs/security.md.
+# Read-only roles for groups of Portolan commands. Bind each with a ClusterRoleBinding.
+# For endpoints, iptables, nftables, trace, dns, resolv-conf, generate
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: portolan-services}
@@ -19,6 +20,7 @@ rules:
   - {apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups], verbs: [list]}
   - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, kube-proxy-config, dns-default, rke2-coredns-rke2-coredns, istio, amazon-vpc-cni, antrea-config]}
 ---
+# For policy eval, policy reach, policy matrix, policy diff, policy lint, policy audit, policy trial
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: portolan-policies}
@@ -41,6 +43,7 @@ rules:
   - {apiGroups: [gateway.networking.k8s.io], resources: [httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, referencegrants], verbs: [list]}
   - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [cilium-config, istio, amazon-vpc-cni, antrea-config]}
 ---
+# For maps, maps diff, path
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: portolan-cilium}
@@ -64,6 +67,7 @@ rules:
   - {apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups, ciliumidentities, ciliumendpoints, ciliumnodes, ciliumendpointslices, ciliumegressgatewaypolicies, ciliumlocalredirectpolicies], verbs: [list]}
   - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, ip-masq-agent, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg, istio, amazon-vpc-cni, antrea-config, dns-default, rke2-coredns-rke2-coredns]}
 ---
+# For policy explain, policy show
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: portolan-traffic}

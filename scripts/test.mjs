@@ -102,6 +102,7 @@ function chosenRuns() {
           'test/docs/pages.test.ts',
           'test/agent/crds.test.ts',
           'test/docs/documented-roles.test.ts',
+          'test/docs/generated-pages.test.ts',
           'test/generate/generated-policies.test.ts',
           ...filters,
         ],

@@ -22,7 +22,7 @@ agent:
     enabled: true
     # Host directory that buffers flows while the broker is unavailable.
     spoolDir: /var/lib/portolan/spool
-    # Reads Hubble instead of capturing packets. docs/operate.md has the values for GKE and AKS.
+    # Reads Hubble instead of capturing packets. docs/install.md has the values for GKE and AKS.
     hubble:
       # Relay, such as hubble-relay.kube-system:80: one unprivileged Deployment replaces the DaemonSet.
       # Or each node's socket, unix:///var/run/cilium/hubble.sock.

@@ -1,4 +1,4 @@
-# Two nodes and a gateway, three pods and a Service, for docs/reference/cilium.md.
+# Two nodes and a gateway, three pods and a Service, for docs/layers.md.
 apiVersion: v1
 kind: Node
 metadata: { name: node-a, labels: { kubernetes.io/hostname: node-a } }

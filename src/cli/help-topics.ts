@@ -31,11 +31,24 @@ Version: portolan --version
 export async function printHelpTopic(io: Io, topic: string): Promise<string | undefined> {
   if (topic === 'advanced') return `Commands that show one layer in detail:\n${printCommands(topic)}`
   if (topic === 'components') return `Commands that run or maintain an installation:\n${printCommands(topic)}`
+  if (topic !== 'codes' && !/[.-]/.test(topic)) return undefined
+  const { itemMeanings } = await import('#policies/words/item-meanings')
+  const items = new Map(Object.entries(itemMeanings))
+  const item = items.get(topic)
+  if (item !== undefined)
+    return [
+      `${topic}: an item of policy review`,
+      ...printLabeledField(terminalStyle(io), 'Meaning  ', [item]),
+      '',
+    ].join('\n')
   if (topic !== 'codes' && !topic.includes('.')) return undefined
   const { findingCodes } = await import('./finding-codes')
   const codes = new Map(Object.entries(findingCodes).sort(([a], [b]) => (a < b ? -1 : 1)))
   if (topic === 'codes')
-    return [...codes].map(([code, { severity, meaning }]) => `${code}\t${severity}\t${meaning}\n`).join('')
+    return [
+      ...[...codes].map(([code, { severity, meaning }]) => `${code}\t${severity}\t${meaning}\n`),
+      ...[...items].map(([code, meaning]) => `${code}\titem\t${meaning}\n`),
+    ].join('')
   // Commands print a code in brackets.
   const code = topic.replace(/^\[(.*)\]$/, '$1')
   const row = codes.get(code)

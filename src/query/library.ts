@@ -1,4 +1,4 @@
-/** The public surface of the `portolan` package. docs/reference/api.md describes it. */
+/** The public surface of the `portolan` package. docs/api.md describes it. */
 
 export type { Finding } from '#base/finding'
 export type { CheckRequest, CheckResult } from '#diagnosis/checks/check-cluster'

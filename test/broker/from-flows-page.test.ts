@@ -1,4 +1,4 @@
-/** Runs the broker commands of docs/reference/policies.md against the demo broker and checks what the page claims. */
+/** Runs the broker commands of docs/layers.md against the demo broker and checks what the page claims. */
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -15,7 +15,7 @@ import type { VerdictRecord } from '../../src/wire/verdict-record'
 import { quietIo } from '../support/run-words'
 
 const root = join(fileURLToPath(import.meta.url), '../../..')
-const page = readFileSync(join(root, 'docs/reference/policies.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/layers.md'), 'utf8')
 const place = 'http://127.0.0.1:8090'
 const commands = page.split('\n').filter((line) => /^(portolan|curl) .*http:\/\/127/.test(line))
 

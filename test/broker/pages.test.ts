@@ -49,7 +49,7 @@ test('the OpenAPI document describes each request and answer', async () => {
 })
 
 test('the flow queries of the first steps work', async () => {
-  const commands = readFileSync(join(root, 'docs/start.md'), 'utf8')
+  const commands = readFileSync(join(root, 'docs/install.md'), 'utf8')
     .split('\n')
     .flatMap((line) => /^portolan ((?:flows|who) .*?)(?:\s+#.*)?$/.exec(line)?.[1] ?? [])
   expect(commands).toHaveLength(2)

@@ -1,4 +1,4 @@
-/** Checks that docs/reference/traffic-policy.md lists every condition and reason that the controller writes. */
+/** Checks that docs/traffic-policy.md lists every condition and reason that the controller writes. */
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -9,7 +9,7 @@ import { trafficKinds } from '#objects/model/traffic-policy/traffic-policy'
 import { modeNames } from '#objects/model/traffic-policy/traffic-policy-binding-schema'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '../..')
-const page = readFileSync(join(root, 'docs/reference/traffic-policy.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/traffic-policy.md'), 'utf8')
 const table = /\| Object \| Condition \|[\s\S]*?\n\n/.exec(page)?.[0] ?? ''
 const documented = new Set([...table.matchAll(/`(\w+)`/g)].map(([, word]) => String(word)))
 

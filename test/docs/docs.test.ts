@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
 import { allCodes } from '#diagnosis/checks/all-rules'
+import { itemMeanings } from '#policies/words/item-meanings'
 import { loadAllCommands } from '../../src/cli/commands'
 import { buildProgram } from '../../src/cli/run-portolan'
 import { version } from '../../src/cli/version'
@@ -41,9 +42,31 @@ test('every finding has a cause and a fix, each a complete sentence', async () =
   }
 })
 
-test('help prints every finding code, and no other', async () => {
+test('help prints every code of a finding or an item, and no other', async () => {
   const listed = (await runWords(['help', 'codes'])).out.trim().split('\n')
-  expect(listed.map((line) => line.split('\t')[0])).toEqual([...(await allFindings()).keys()].sort())
+  expect(listed.map((line) => line.split('\t')[0])).toEqual([
+    ...[...(await allFindings()).keys()].sort(),
+    ...Object.keys(itemMeanings),
+  ])
+})
+
+test('help explains the code of an item, and still takes a command with a hyphen', async () => {
+  expect((await runWords(['help', 'line-uncompiled'])).out).toMatch(/an item of policy review\nMeaning +The change/)
+  expect((await runWords(['help', 'resolv-conf'])).out).toContain('Usage:')
+})
+
+test('only the changelog and the upgrade notes name an earlier release', () => {
+  const pages = [
+    'README.md',
+    ...readdirSync(join(root, 'docs')).flatMap((name) => (name.endsWith('.md') ? `docs/${name}` : [])),
+  ]
+  const minor = Number(version.split('.')[1])
+  const named = pages.flatMap((page) =>
+    [...read(page).matchAll(/\b(?:[Rr]eleases?|Portolan|before|up to) 0\.(\d+)\b/g)].flatMap(([text, own]) =>
+      Number(own) < minor ? `${page}: ${text}` : [],
+    ),
+  )
+  expect(named).toEqual([])
 })
 
 test('every defined finding code is used somewhere in the source', async () => {
@@ -63,9 +86,9 @@ test('the version matches package.json', () => {
 })
 
 /** test/broker/pages.test.ts runs the broker commands, and test/kernel/agent/agent-commands.test.ts runs the node commands. */
-const brokerCommand = /^(broker|flows|who|agent)\b| --broker\b/
+const brokerCommand = /^(broker|flows|who|status|agent)\b| --broker\b/
 
-const quickstartCommands = [...read('docs/start.md').matchAll(/^(?:npx )?portolan (.+?)(?:\s+#.*)?$/gm)]
+const quickstartCommands = [...read('docs/install.md').matchAll(/^(?:npx )?portolan (.+?)(?:\s+#.*)?$/gm)]
   .map(([, line]) => String(line))
   .filter((line) => !brokerCommand.test(line))
 

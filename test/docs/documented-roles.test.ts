@@ -5,13 +5,7 @@ import { type ClusterCommand, commandKinds } from '../../src/cli/input/read-inpu
 import { deployerKindNames } from '../../src/objects/manifests/deployer-kinds'
 import { trafficGroup, trafficGroupAlias } from '../../src/objects/model/traffic-policy/traffic-policy'
 import { type ClusterKind, clusterKinds, kindsNamed } from '../../src/sources/cluster/kinds'
-
-const path = 'docs/security.md'
-const page = readFileSync(path, 'utf8')
-const roles = [...page.matchAll(/^\| (portolan-\w+) \| (.+) \|$/gm)].map(([, name = '', commands = '']) => ({
-  name,
-  commands: commands.split(', ') as readonly ClusterCommand[],
-}))
+import { commandRoles as roles } from './command-roles'
 
 function kindsOf(commands: readonly ClusterCommand[]): readonly ClusterKind[] {
   const names = commands.flatMap((command) => [...commandKinds[command].needed, ...commandKinds[command].helpful])
@@ -39,6 +33,7 @@ function printRoles(): string {
   return roles
     .map(({ name, commands }) =>
       [
+        `# For ${commands.join(', ')}`,
         'apiVersion: rbac.authorization.k8s.io/v1',
         'kind: ClusterRole',
         `metadata: {name: ${name}}`,
@@ -52,7 +47,7 @@ function printRoles(): string {
 
 test('the documented roles match what the commands read', () => {
   const file = 'rbac/narrow-roles.yaml'
-  const wanted = `# Read-only roles for groups of Portolan commands. See ${path}.\n${printRoles()}`
+  const wanted = `# Read-only roles for groups of Portolan commands. Bind each with a ClusterRoleBinding.\n${printRoles()}`
   if (process.env.PORTOLAN_UPDATE_CASES === '1') writeFileSync(file, wanted)
   expect(readFileSync(file, 'utf8')).toBe(wanted)
 })

@@ -10,7 +10,7 @@ import { findingCodes } from '../../src/cli/finding-codes'
 import { runWords as run } from '../support/run-words'
 import { blockPattern, pageWithChart, playPage, root } from './play-page'
 
-const pages = ['README.md', ...['docs', 'docs/reference', 'runbooks'].flatMap(pagesIn)]
+const pages = ['README.md', ...['docs', 'runbooks'].flatMap(pagesIn)]
 const blockCount = (page: string): number => [...readFileSync(join(root, page), 'utf8').matchAll(blockPattern)].length
 
 function pagesIn(directory: string): readonly string[] {

@@ -11,7 +11,7 @@ import { runWords as run } from '../support/run-words'
 export const root = join(dirname(fileURLToPath(import.meta.url)), '../..')
 
 /** Its sample has a chart, so the lab's tests run it, which have Helm. */
-export const pageWithChart = 'docs/environments.md'
+export const pageWithChart = 'docs/teams.md'
 
 export const blockPattern = /```sh\n((?:(?!```)[\s\S])*)```\n\n```text\n((?:(?!```)[\s\S])*)```\n/g
 

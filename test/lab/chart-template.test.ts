@@ -1,5 +1,7 @@
 /** The chart as Argo CD deploys it: rendered without a cluster, and rendered again for each sync. */
+import { loadAll } from 'js-yaml'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expectGeneratedTable } from '../docs/generated-section'
 import { chartPath, startComponent } from './chart'
 import { readSecret } from './container'
 import { describeLab } from './describe-lab'
@@ -42,6 +44,30 @@ describeLab('the chart under helm template', () => {
     await broker.stop()
     await broker.start()
     expect(await readTokens()).toEqual(tokens)
+  })
+
+  test("the manual lists the agent's capabilities and host paths", async () => {
+    const settings = [
+      '',
+      'agent.nodeState.enabled=false',
+      'enforcement.enabled=true',
+      'enforcement.enabled=true,enforcement.cni.enabled=true',
+    ]
+    const rows = []
+    for (const setting of settings) {
+      const flags = setting === '' ? [] : [`--set=${setting}`]
+      const manifest = await lab.hub.run(['helm', 'template', chartPath, '-s', 'templates/agent.yaml', ...flags])
+      const { containers, volumes } = loadAll(manifest).find((one) => one?.kind === 'DaemonSet').spec.template.spec
+      const [{ securityContext, volumeMounts }] = containers
+      const paths = volumes.flatMap(({ name, hostPath }) => {
+        const isReadOnly = volumeMounts.find((mount) => mount.name === name)?.readOnly
+        return hostPath === undefined ? [] : `\`${hostPath.path}\`${isReadOnly ? ' (read-only)' : ''}`
+      })
+      const capabilities = securityContext.capabilities.add.map((name) => `\`${name}\``)
+      const values = setting === '' ? 'The defaults' : `\`${setting.split(',').at(-1)}\``
+      rows.push([values, capabilities.join(', '), paths.join(', ')])
+    }
+    expectGeneratedTable('docs/security.md', ['Values', 'Capabilities', 'Host paths'], rows)
   })
 
   test('gives the broker no access to a Secret if Helm has a cluster', async () => {

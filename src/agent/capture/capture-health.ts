@@ -2,7 +2,7 @@
 import type { Logger } from 'pino'
 import { escapeControlCharacters } from '#base/text'
 
-/** docs/reference/agent.md describes each reason. */
+/** docs/operate.md describes each reason. */
 export const lossReasons = [
   'map_full',
   'ring_full',

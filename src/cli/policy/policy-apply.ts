@@ -8,6 +8,7 @@ import { outputOption } from '../output'
 import { asTrialMs } from './policy-trial'
 import type { ApplyCommandFlags } from './run-apply'
 
+/** Three times the longest delay of kube-router 2.10 in the lab, which docs/performance.md has. */
 const defaultWait = '5s'
 
 export function addPolicyApply(policy: Command, { io, end }: CommandContext): void {

@@ -6,7 +6,7 @@ export type CiliumVersion = (typeof ciliumVersions)[number]
 
 export const defaultCiliumVersion: CiliumVersion = '1.18'
 
-/** The first release with each capability. docs/reference/cilium.md marks the releases that are inferred. */
+/** The first release with each capability. */
 export const ciliumCapabilities = {
   // Changes to the policy language
   emptyRuleRejected: '1.17',

@@ -1,4 +1,4 @@
-/** Runs docs/reference/traffic-policy.md line by line, in private namespaces and directories. */
+/** Runs docs/traffic-policy.md line by line, in private namespaces and directories. */
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,7 +19,7 @@ async function portolan(words: readonly string[]): Promise<Answer> {
 }
 
 describeKernel('the enforcement guide', () => {
-  test('the example in docs/reference/traffic-policy.md works on two network namespaces', async () => {
+  test('the example in docs/traffic-policy.md works on two network namespaces', async () => {
     const bpffs = createBpffsFolder()
     const files = agentFiles('node-a')
     const { host, workload } = createPair()
@@ -54,8 +54,7 @@ describeKernel('the enforcement guide', () => {
       return { ok: true, out: '' }
     }
 
-    const section =
-      readFileSync('docs/reference/traffic-policy.md', 'utf8').split('### Steps\n')[1]?.split('\n### ')[0] ?? ''
+    const section = readFileSync('docs/traffic-policy.md', 'utf8').split('### Steps\n')[1]?.split('\n### ')[0] ?? ''
     const lines = [...section.matchAll(/```sh\n(.*?)```/gs)].flatMap(([, block = '']) => block.trim().split('\n'))
     expect(lines.length).toBeGreaterThan(20)
     const pings: boolean[] = []

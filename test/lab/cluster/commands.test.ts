@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { commandKinds } from '../../../src/cli/input/read-inputs-kinds'
 import { run } from '../../cluster/kubeconfig'
+import { commandRoles } from '../../docs/command-roles'
 import { describeLab } from '../describe-lab'
 import { type Lab, startLab } from '../lab'
 import { sampleCluster } from './sample-cluster'
@@ -55,14 +56,7 @@ const cases: readonly { readonly command: string; readonly samples: string; read
   { command: 'generate', samples: 'samples/flows/cluster.yaml', words: ['networkpolicy', '-A', ...flows] },
 ]
 
-const page = readFileSync('docs/security.md', 'utf8')
-const roles = [
-  ...[...page.matchAll(/^\| (portolan-\w+) \| (.+) \|$/gm)].map(([, name = '', commands = '']) => ({
-    name,
-    commands: commands.split(', '),
-  })),
-  { name: 'portolan-reader', commands: ['check', 'explain'] },
-]
+const roles = [...commandRoles, { name: 'portolan-reader', commands: ['check', 'explain'] }]
 
 describeLab('commands against a real API server', () => {
   let lab: Lab

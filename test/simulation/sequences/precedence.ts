@@ -1,6 +1,6 @@
 /**
  * The oracle of the exhaustive check: what the decisions so far say about one connection.
- * It follows "What a decision means" in docs/reference/access.md. A set is a list of connections, so it needs no code of the product.
+ * It follows "What a decision means" in docs/access-file.md. A set is a list of connections, so it needs no code of the product.
  */
 
 /** `CLIENT SERVER PORT`, with the name of a workload or an address at each end. */

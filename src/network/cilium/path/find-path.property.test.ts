@@ -96,8 +96,8 @@ type QueryInput = {
 }
 
 /**
- * Returns the destinations on which Cilium and kube-proxy must agree. The known differences, including addresses that
- * two Services share, are in docs/reference/cilium.md.
+ * Returns the destinations on which Cilium and kube-proxy must agree. They are known to differ on the others, such as
+ * an address that two Services share.
  */
 function destinationsOf(ports: readonly ServicePortPlan[], nodeIp: string): readonly QueryInput[] {
   const all = ports.flatMap((plan) => {
