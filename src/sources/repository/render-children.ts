@@ -13,11 +13,11 @@ import type { RepositoryLayout } from './find-units'
 import { type LocalContents, pathFrom } from './read-kustomizations'
 import { listAt } from './targets'
 
-type Specs = LocalContents['kustomizations']
+type KustomizationSpecs = LocalContents['kustomizations']
 
 /** Entries of the root's `resources`. `canRename` is set if one of their kustomizations does more than list resources. */
-type Child = { readonly entries: readonly string[]; readonly canRename: boolean }
-type RenderedChild = Child & { readonly text: ParsedText }
+type ChildOfList = { readonly entries: readonly string[]; readonly canRename: boolean }
+type RenderedChild = ChildOfList & { readonly text: ParsedText }
 
 /** Below this number of files, one process is faster than one for each child. */
 const minFiles = 200
@@ -38,7 +38,7 @@ export async function renderByChildren(
   root: string,
   { kustomizations: specs, resources, removed }: LocalContents,
   layout: RepositoryLayout,
-  render: (specs: Specs) => Promise<ParsedText | undefined>,
+  render: (specs: KustomizationSpecs) => Promise<ParsedText | undefined>,
 ): Promise<ParsedText | undefined> {
   const isShared = [...specs.values()].some((spec) =>
     Object.keys(spec).some((field) => sharedFields.includes(field.toLowerCase())),
@@ -48,7 +48,7 @@ export async function renderByChildren(
   const children = childrenOf(root, specs, layout)
   if (children.length < 2) return undefined
 
-  const renderTogether = (some: readonly Child[]): Promise<ParsedText | undefined> =>
+  const renderTogether = (some: readonly ChildOfList[]): Promise<ParsedText | undefined> =>
     render(new Map([...specs, [root, { resources: some.flatMap(({ entries }) => entries) }]]))
   const results = await mapOnCores(children, async (child) => ({ ...child, text: await renderTogether([child]) }))
   const rendered = results.flatMap(({ text, ...child }) => (text === undefined ? [] : { ...child, text }))
@@ -75,13 +75,13 @@ function onlyLists(spec: RawRecord | undefined): boolean {
 }
 
 /** The root's own files are one child. A child that only lists further kustomizations stands for those. */
-function childrenOf(root: string, specs: Specs, layout: RepositoryLayout): readonly Child[] {
+function childrenOf(root: string, specs: KustomizationSpecs, layout: RepositoryLayout): readonly ChildOfList[] {
   const entriesOf = (file: string): readonly { readonly entry: string; readonly base: string | undefined }[] =>
     listAt(specs.get(file), 'resources').map((entry) => ({
       entry: String(entry),
       base: layout.fileAt(pathFrom(file, String(entry))),
     }))
-  const expand = (file: string, above: readonly string[]): readonly Child[] => {
+  const expand = (file: string, above: readonly string[]): readonly ChildOfList[] => {
     const bases = entriesOf(file).map(({ base }) => base)
     const isList = onlyLists(specs.get(file)) && !bases.includes(undefined) && !above.includes(file)
     if (isList) return bases.flatMap((base) => (base === undefined ? [] : expand(base, [...above, file])))
