@@ -162,6 +162,11 @@ describe('a pull request', () => {
     expect([works(mill, call[0], call[1]), works(mill, 'mill/grinder', 'store/silo')]).toEqual([true, true])
     const passed = await checkChange(mill)
     expect(passed).toMatchObject({ code: 0 })
+    const plan = await mill.run('policy', 'apply', '.', '--dry-run', '--from', '../base', '-o', 'json')
+    expect(JSON.parse(plan.out)).toMatchObject({
+      opens: { count: 1, listed: [{ client: call[0], server: call[1], ports: 'TCP 5432' }] },
+      closes: { count: 0 },
+    })
 
     mill.merge()
     await runPrinted(mill, passed.out, 'remove --workload')

@@ -30,6 +30,7 @@ export function planFor(
   return planRollout(context, policyObjectsOf(applied.map(rawOf), context.cluster), {
     owner: testOwner,
     files: policyObjectsOf([...others, ...denies]),
+    workloads: [],
     deployers: new Map(),
     namespaces: ['shop'],
     isLimited: false,

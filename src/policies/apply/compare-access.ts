@@ -8,10 +8,12 @@ import type { PortTable } from '#network/policy/evaluate/port-segments'
 import type { PolicyIndex } from '#network/policy/evaluate/prepare-policies'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
+import type { Pod } from '#objects/model/pod'
 import { directions } from '#policies/access/access'
 import { subtractPorts, unitePorts } from '#policies/patterns/port-sets'
 import {
   addressesSeenBy,
+  endOfPods,
   forgetPairs,
   hasOneOf,
   type KnownEnd,
@@ -38,17 +40,19 @@ export type AccessComparison = {
 
 const maxListedPairs = 1000
 
-/** `changed` has the keys of the policies that differ between the versions. */
+/** `changed` has the keys of the policies that differ between the versions. The `awaited` pods have no traffic to lose. */
 export function compareAccess(
   cluster: Cluster,
   versions: readonly [before: PolicyIndex, after: PolicyIndex],
   changed: ReadonlySet<string>,
+  awaited: readonly Pod[],
 ): AccessComparison {
-  const workloads = knownWorkloads(cluster, versions)
+  const awaitedEnds = awaited.map((pod) => endOfPods(`${pod.meta.namespace}/${pod.meta.name}`, [pod], versions))
+  const workloads = [...knownWorkloads(cluster, versions), ...awaitedEnds]
   const affectedIn = (direction: Direction): ReadonlySet<KnownEnd> =>
     new Set(workloads.filter((end) => hasOneOf(policiesOfEnd(versions, end, direction), changed)))
   const affected = { ingress: affectedIn('ingress'), egress: affectedIn('egress') }
-  const { add, result } = collectPairs(versions)
+  const { add, result } = collectPairs(versions, new Set(awaitedEnds))
   for (const client of workloads) {
     const isAffected = affected.egress.has(client)
     for (const server of isAffected ? workloads : affected.ingress) add(client, server)
@@ -64,7 +68,7 @@ export function compareAccess(
 
 type Collector = { readonly add: (client: KnownEnd, server: KnownEnd) => void; readonly result: () => AccessComparison }
 
-function collectPairs(versions: readonly PolicyIndex[]): Collector {
+function collectPairs(versions: readonly PolicyIndex[], awaited: ReadonlySet<KnownEnd>): Collector {
   const lists = { opens: { count: 0, listed: [] as PairChange[] }, closes: { count: 0, listed: [] as PairChange[] } }
   const crossed: CrossedPair[] = []
   const closing = new Set<string>()
@@ -83,11 +87,13 @@ function collectPairs(versions: readonly PolicyIndex[]): Collector {
       server: server.name,
       ports: printConnections({ allowed: ports, unknown: new Map() }),
     })
-    for (const name of ['opens', 'closes'] as const) {
+    const isAwaited = awaited.has(client) || awaited.has(server)
+    for (const name of isAwaited ? (['opens'] as const) : (['opens', 'closes'] as const)) {
       const ports = found.map((outcome) => outcome[name]).reduce(unitePorts)
       if (ports.size > 0 && client !== server && lists[name].count++ < maxListedPairs)
         lists[name].listed.push(pairWith(ports))
     }
+    if (isAwaited) return
     const namespaces = { ingress: server.namespace, egress: client.namespace }
     for (const { closesAt, crossesAt } of found)
       for (const direction of directions) {

@@ -2,6 +2,7 @@
 
 import { enforcedPatternOf, isolationMark } from '#objects/model/deny-marks'
 import { isOfPortolan } from '#policies/access/access-of'
+import type { WorkloadLine } from '#policies/store/lines/workload-line'
 import { isOfBridge, rolloutLabel, trialLabel } from '#policies/trial/trial-marks'
 import {
   deployerOf,
@@ -24,6 +25,8 @@ export type DirectoryPolicies = {
   readonly owner: Owner
   /** In the order of `policy print`. */
   readonly files: readonly PolicyObject[]
+  /** The `workload` lines of the access files. */
+  readonly workloads: readonly WorkloadLine[]
   /** By the key of a file's policy: what the repository deploys it with. */
   readonly deployers: ReadonlyMap<string, string>
   /** The namespaces of the directory, or those of `-n`. */

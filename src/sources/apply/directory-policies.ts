@@ -7,6 +7,8 @@ import type { DirectoryPolicies } from '#policies/apply/compare-with-files'
 import { policyObjectsOf } from '#policies/apply/policy-object'
 import { orderForApply } from '#policies/apply/policy-order'
 import { keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import { workloadsOfStore } from '#policies/store/relate-ends'
+import { storeOf } from '#policies/store/workspace'
 import type { EntryDirectory } from '../policies/open-entry-directory'
 import { printedPiecesOf } from './printed-policies'
 import { readOwner } from './read-owner'
@@ -22,12 +24,14 @@ export type OpenedDirectory = {
 }
 
 export async function readDirectoryPolicies(opened: OpenedDirectory, adopts = false): Promise<DirectoryPolicies> {
-  const { directory, wanted, policies } = opened
+  const { directory, entry, wanted, policies } = opened
+  const store = storeOf(new Map(entry.namespaces.map((name) => [name, entry.store.filesOf(name)])))
   const cluster = buildCluster(policies).value
   const { others, denies } = orderForApply(policies, cluster)
   return {
     owner: await readOwner(directory),
     files: policyObjectsOf([...others, ...denies], cluster),
+    workloads: [...workloadsOfStore(store).values()].flat(),
     // The marks in the cluster still count, so `--adopt` takes nothing from a deployer that runs there.
     deployers: adopts ? new Map() : declaredDeployers(opened),
     namespaces: namespacesOfOpened(opened),
