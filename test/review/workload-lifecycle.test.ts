@@ -86,6 +86,27 @@ describe('a new access file', () => {
     expect([works(mill, 'mill/grinder', 'store/silo'), works(mill, 'mill/hopper', 'store/silo')]).toEqual([true, false])
   })
 
+  test('is not applied to a cluster whose DNS is elsewhere than it has assumed', async () => {
+    const selector = '{dns.operator.openshift.io/daemonset-dns: default}'
+    const mill = repositoryWith({
+      ...apps,
+      'net/portolan-access.txt': 'namespace mill\nallow mill/grinder -> mill/hopper:8080\n',
+      '../cluster.yaml': [
+        ...Object.values(apps),
+        `apiVersion: v1\nkind: Service\nmetadata: {name: dns-default, namespace: openshift-dns}\nspec: {clusterIP: 172.30.0.10, selector: ${selector}, ports: [{name: udp, port: 53, targetPort: 5353, protocol: UDP}, {name: tcp, port: 53, targetPort: 5353}]}\n`,
+        `apiVersion: v1\nkind: Pod\nmetadata: {name: dns, namespace: openshift-dns, labels: ${selector}}\nspec: {containers: [{name: dns, image: dns}]}\nstatus: {phase: Running, podIP: 10.128.0.4}\n`,
+      ].join('---\n'),
+    })
+    const apply = () => mill.run('policy', 'apply', '.', '--dry-run', '--from', '../cluster.yaml')
+    expect((await mill.run('policy', 'compile', '.')).code).toBe(0)
+    const refused = await apply()
+    expect(refused).toMatchObject({ code: 2, err: expect.stringContaining('Delete the platform line') })
+    mill.write('net/portolan-access.txt', mill.read('net/portolan-access.txt').replace(/^platform.*/m, ''))
+    expect((await mill.run('policy', 'compile', '.', '--from', '../cluster.yaml')).code).toBe(0)
+    expect(await apply()).toMatchObject({ code: 1, out: expect.stringContaining('DIFFERS') })
+    expect(mill.read('net/zz-mill.default-deny-egress.networkpolicy.yaml')).toMatch(/openshift-dns.*5353/s)
+  })
+
   test('without a namespace line is refused', async () => {
     const mill = repositoryWith({ ...apps, 'portolan-access.txt': 'allow mill/grinder -> store/silo:5432\n' })
     expect(await mill.run('policy', 'compile', '.')).toMatchObject({

@@ -51,7 +51,10 @@ export function planRollout(context: Context, applied: readonly PolicyObject[], 
     const engine = withPolicyEngineOf(context, contextAfter(after))
     return preparedPoliciesOf({ ...engine, cluster: state }).base
   })
-  const compared = changed.size === 0 ? sameAccess : compareAccess(cluster, [indexOf(cluster), indexOf(after)], changed, awaitedPodsOf(cluster, request.workloads))
+  const compared =
+    changed.size === 0
+      ? sameAccess
+      : compareAccess(cluster, [indexOf(cluster), indexOf(after)], changed, awaitedPodsOf(cluster, request.workloads))
   const access = {
     ...compared,
     opens: withPairs(compared.opens, namedPairsBeyond(cluster, coming, applied)),

@@ -5,12 +5,13 @@ import { serviceAccountLabelKey } from '#network/cilium/identities/label'
 import { dnsServiceKeys } from '#network/dns/cluster-nameservers'
 import { firstNameserverOf } from '#network/dns/own-nameservers'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
+import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { matchesSelector } from '#objects/model/selector'
 import { type AccessEnd, type AccessSet, namespaceNameLabel, podsIn } from '#policies/access/access'
 import { distinctEnds } from '#policies/access/access-text'
 import { clusterDnsAccess, nameserverAccess, type PlatformFacts } from '#policies/access/platform-access'
 import { endsOfOwner } from '#policies/decisions/owner-ends'
-import { ownerOfPod } from '#policies/record/pod-owners'
+import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
 import type { Judging } from '#policies/standing/judging'
 
 export function platformFactsOf({ inventory, policyIndex }: Pick<Judging, 'inventory' | 'policyIndex'>): PlatformFacts {
@@ -27,12 +28,28 @@ export function dnsAccessOf(judging: Judging, namespace: string): readonly Acces
     return nameserver === undefined ? [] : nameserverAccess(platform, endsOfOwner(inventory, owner), nameserver)
   })
   // If the selector of the DNS Service does not last, a rule has those of its workloads.
-  const resolvers = dnsServiceKeys
-    .flatMap((key) => inventory.index.servicesByName.get(key) ?? [])
-    .flatMap(({ namespace: own, selector }) => (selector === null ? [] : backendsOf(inventory.index, own, selector)))
-    .flatMap((pod) => endsOfOwner(inventory, ownerOfPod(inventory, pod)))
+  const resolvers = resolversOf(judging).flatMap((owner) => endsOfOwner(inventory, owner))
   const toCluster = clusterDnsAccess(platform, [podsIn(namespace)])
   return [{ ...toCluster, servers: distinctEnds([...toCluster.servers, ...resolvers]) }, ...toOwnServers]
+}
+
+/** True if the input has the pods of cluster DNS, and `stated` selects neither one of them nor their cache. An address may be a cache. */
+export function hasDnsOutside(judging: Judging, stated: readonly AccessEnd[]): boolean {
+  const resolvers = resolversOf(judging).map((owner) => judging.endpointOf(owner).of)
+  const cache = judging.policyIndex.semantics.view?.redirect?.pod
+  const pods = [
+    ...resolvers,
+    ...(cache === undefined ? [] : [classOf(judging.policyIndex, { kind: 'pod', pod: cache })]),
+  ]
+  return resolvers.length > 0 && !stated.some((end) => end.kind !== 'pods' || pods.some((pod) => selectsPod(end, pod)))
+}
+
+/** The workloads behind the Service of cluster DNS. */
+function resolversOf({ inventory }: Judging): readonly PodOwner[] {
+  return dnsServiceKeys
+    .flatMap((key) => inventory.index.servicesByName.get(key) ?? [])
+    .flatMap(({ namespace, selector }) => (selector === null ? [] : backendsOf(inventory.index, namespace, selector)))
+    .map((pod) => ownerOfPod(inventory, pod))
 }
 
 /** True if the selectors of an end match a pod. */

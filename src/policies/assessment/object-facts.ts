@@ -25,7 +25,7 @@ import { selectionOf } from '#policies/record/select-pods'
 import type { WorkloadLine } from '#policies/store/lines/workload-line'
 import { keyOfWorkload } from '#policies/store/lines/workload-line'
 import type { ClusterAssessment } from './assess-cluster'
-import { selectsPod } from './assessed-access'
+import { hasDnsOutside, selectsPod } from './assessed-access'
 import { isRunningCluster, showsPlatform } from './cluster-platform'
 import { cutsOfPattern } from './stated-cuts'
 
@@ -43,6 +43,7 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
       return owners.length === 0 ? undefined : owners.flatMap((owner) => servedPortsOf(inventory, owner))
     },
     missedSelectorOf: (line) => missedSelectorOf(assessment, line),
+    hasDnsOutside: (servers) => hasDnsOutside(assessment, servers),
     namespaces: () => [...assessment.namespaces, ...context.cluster.namespaces.keys()],
     services: () => [...inventory.index.servicesByName.keys()],
     hasWorkloads: () => inventory.byKey.size > 0,

@@ -9,6 +9,7 @@ import type { Workspace } from '#policies/store/workspace'
 import { conflictsOfAcceptances } from './check-acceptances'
 import { checkAllowed, doubtsOfLines } from './check-allowed'
 import { checkBlocked, checkDenials } from './check-denials'
+import { conflictsOfDns } from './check-dns'
 import { absentEndsOf, checkEndsOfLines, doubtsOfDenied, findWrongEnd } from './check-ends'
 import { checkGuarantees } from './check-guarantees'
 import { conflictsOfInheritedRules } from './check-inherited-rules'
@@ -67,6 +68,7 @@ function checkDirectory(
     { conflicts: conflictsOfInheritedRules(workspace, namespaces) },
     checkGuarantees(files, namespaces),
     { conflicts: conflictsOfWorkloads(files, namespaces) },
+    { conflicts: conflictsOfDns(files, namespaces) },
     ...checkOtherEnds(files, permits),
     checkEndsOfLines(files, namespaces),
     ...ofOutsideClients.map((pattern) => ({ conflicts: checkWaysOfAllowed(files, pattern).conflicts ?? [] })),

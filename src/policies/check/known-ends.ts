@@ -2,7 +2,7 @@
 
 import { undefinedOnError } from '#base/failure'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import type { SelectedPods } from '#policies/access/access'
+import type { AccessEnd, SelectedPods } from '#policies/access/access'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
 import type { ServedPort } from '#policies/store/lines/served-ports'
@@ -30,6 +30,8 @@ export type ObjectFacts = {
   readonly servedPortsOf: (end: PodsEnd) => readonly ServedPort[] | undefined
   /** Returns the present selector of a workload, if no selector of its line selects one of its pods. */
   readonly missedSelectorOf: (line: WorkloadLine) => SelectedPods | undefined
+  /** True if the objects show cluster DNS, and it is none of these servers. */
+  readonly hasDnsOutside: (servers: readonly AccessEnd[]) => boolean
   readonly namespaces: () => readonly string[]
   /** As `NAMESPACE/NAME`. */
   readonly services: () => readonly string[]

@@ -37,7 +37,8 @@ export type CheckResults = {
 /** A connection as the two arguments of `policy allow` and `policy block`. */
 export type TypedConnection = readonly [client: string, server: string]
 
-export type LineConflict = Unfinished | RulesDiffer | LabelsDiffer | AcceptanceWithoutLine | ConnectionConflict
+export type LineConflict =
+  Unfinished | RulesDiffer | LabelsDiffer | DnsDiffers | AcceptanceWithoutLine | ConnectionConflict
 
 /** No review of a newly closed namespace has been READY. It fails a change, and is a note for any other claim. */
 export type Unfinished = { readonly kind: 'unfinished'; readonly namespace: string }
@@ -69,6 +70,13 @@ export type LabelsDiffer = {
   readonly workload: string
   readonly path: string
   readonly lines: readonly string[]
+}
+
+/** The rules for DNS of the access file at `path` reach no resolver. */
+export type DnsDiffers = {
+  readonly kind: 'dns-differs'
+  readonly namespace: string
+  readonly path: string
 }
 
 /** The line of an accepted rule is deleted, and the handwritten rule at `place` still admits its connection. */

@@ -31,6 +31,11 @@ export function wordConflict(conflict: LineConflict): readonly string[] {
   switch (conflict.kind) {
     case 'labels-differ':
       return wordLabels(conflict)
+    case 'dns-differs':
+      return [
+        `Cluster DNS is not where ${conflict.path} says, so the pods of ${conflict.namespace} could resolve no name.`,
+        'Delete the platform line of each access file, and run portolan policy compile with --context or --from.',
+      ]
     case 'rules-differ':
       return wordDifferences(conflict)
     case 'unfinished':

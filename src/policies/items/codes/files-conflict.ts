@@ -13,6 +13,7 @@ export type FilesConflict = { readonly kind: 'files-conflict'; readonly conflict
 const fullerCodes: Partial<Record<LineConflict['kind'], readonly string[]>> = {
   'end-denies': ['pattern-denied', 'connection-denied'],
   'labels-differ': ['pattern-denied', 'connection-denied'],
+  'dns-differs': ['connection-denied'],
   'rule-admits': ['connection-admitted'],
   'still-works': ['connection-admitted', 'guarantee-violated'],
   guarantee: ['guarantee-violated'],
