@@ -43,6 +43,7 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
       return owners.length === 0 ? undefined : owners.flatMap((owner) => servedPortsOf(inventory, owner))
     },
     missedSelectorOf: (line) => missedSelectorOf(assessment, line),
+    lookalikesOf: (end) => lookalikesOf(assessment, end),
     hasDnsOutside: (servers) => hasDnsOutside(assessment, servers),
     namespaces: () => [...assessment.namespaces, ...context.cluster.namespaces.keys()],
     services: () => [...inventory.index.servicesByName.keys()],
@@ -74,6 +75,15 @@ function missedSelectorOf(assessment: ClusterAssessment, line: WorkloadLine): Se
   if (line.selectors.some((end) => pods.some(({ of }) => selectsPod(end, of)))) return undefined
   const selection = selectionOf(inventory, owner)
   return selection && podsIn(owner.namespace, selection.selector)
+}
+
+function lookalikesOf(assessment: ClusterAssessment, end: PodsEnd): readonly string[] {
+  const { inventory } = assessment
+  const named = end.kind === 'workload' ? ownersOfEnd(inventory, end) : []
+  return named
+    .flatMap((owner) => selectionOf(inventory, owner)?.others ?? [])
+    .filter((other) => !named.includes(other) && !isGone(assessment, other))
+    .map(({ namespace, name }) => `${namespace}/${name}`)
 }
 
 function describePossibility(found: Possibility): Reached {

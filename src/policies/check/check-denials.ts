@@ -5,10 +5,11 @@ import { printRef } from '#base/finding'
 import { matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import type { Access } from '#policies/access/access'
-import { accessIn, directions, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
+import type { Access, AccessEnd } from '#policies/access/access'
+import { accessIn, directions, namespaceOfEnd, publicClientEnds, subjectSideOf } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { allowedBy, deniesSet, isNamedByPerson, namespacesOfLine } from '#policies/access/access-line'
+import { printAccessEnds } from '#policies/access/access-text'
 import { isStrictlyWithin, within } from '#policies/access/beyond'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, podEndsOf } from '#policies/patterns/pattern'
@@ -141,8 +142,13 @@ function accessOfDenial(workspace: Workspace, denial: AccessLine): Access | unde
   // A denial of any client only declines a rule for all of them, and leaves the lines for single clients.
   if (!deniesSet(denial) && denial.clients.some(({ kind }) => kind === 'everyone')) return undefined
   const table = workloadsOfStore(storeOf(workspace))
-  const [client, server] = [denial.clients, denial.servers].map(
-    (ends) => ends.find((end) => end.kind === 'name' || workloadOfEnd(table, end)) ?? ends[0],
+  // The entity `world` also has the private addresses, and is only another name of the clients on the internet.
+  const isInternet = (ends: readonly AccessEnd[]): boolean =>
+    printAccessEnds(ends) === printAccessEnds(publicClientEnds)
+  const [client, server] = [denial.clients, denial.servers].map((ends): AccessEnd | undefined =>
+    isInternet(ends)
+      ? { kind: 'internet' }
+      : (ends.find((end) => end.kind === 'name' || workloadOfEnd(table, end)) ?? ends[0]),
   )
   return client && server && { client, server, ports: denial.ports }
 }

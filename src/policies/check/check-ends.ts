@@ -52,6 +52,14 @@ export function checkEndsOfLines(files: CheckedFiles, namespaces: readonly strin
   }
 }
 
+/** Returns the guarantees that have the name or the port of a Service, while the call to that Service works. */
+export function wrongEndsOfGuarantees(files: CheckedFiles): readonly WrongEnd[] {
+  return knownDecisions(files.workspace).patterns.flatMap(({ verb, pattern, places }) => {
+    const wrong = verb === 'deny' ? findWrongEnd(files, 'block', pattern) : undefined
+    return wrong?.cause === 'service' ? { ...wrong, verb: 'never', line: places[0] } : []
+  })
+}
+
 /** Returns nothing once another line does what this one was meant to do. */
 export function findWrongEnd(files: CheckedFiles, verb: WrongEnd['verb'], pattern: Pattern): WrongEnd | undefined {
   const resolved = resolveServer(files, pattern)
@@ -166,6 +174,14 @@ export function absentEndsOf({ objects }: CheckedFiles, verb: WrongEnd['verb'], 
   return podEndsOf(pattern)
     .filter((end) => objects.servedPortsOf(end) === undefined)
     .map((end) => ({ kind: 'end-absent', end: printEnd(end) }))
+}
+
+/** Returns a note for each end whose rules also apply to another workload. */
+export function sharedLabelsOf({ objects }: CheckedFiles, pattern: Pattern): readonly LineNote[] {
+  return podEndsOf(pattern).flatMap((end) => {
+    const others = objects?.lookalikesOf(end) ?? []
+    return others.length === 0 ? [] : { kind: 'labels-shared', end: printEnd(end), others }
+  })
 }
 
 /** Returns a note if the server declares ports, and none of them is in the pattern. A pod can listen on others. */

@@ -10,7 +10,14 @@ import { conflictsOfAcceptances } from './check-acceptances'
 import { checkAllowed, doubtsOfLines } from './check-allowed'
 import { checkBlocked, checkDenials } from './check-denials'
 import { conflictsOfDns } from './check-dns'
-import { absentEndsOf, checkEndsOfLines, doubtsOfDenied, findWrongEnd } from './check-ends'
+import {
+  absentEndsOf,
+  checkEndsOfLines,
+  doubtsOfDenied,
+  findWrongEnd,
+  sharedLabelsOf,
+  wrongEndsOfGuarantees,
+} from './check-ends'
 import { checkGuarantees } from './check-guarantees'
 import { conflictsOfInheritedRules } from './check-inherited-rules'
 import { checkOtherEnds } from './check-other-ends'
@@ -20,7 +27,8 @@ import { compareSource } from './compare-source'
 import { conflictsOfWorkloads } from './compare-workloads'
 import type { CheckedFiles, ObjectFacts } from './known-ends'
 import { rejectBrokenFiles } from './reject-broken-files'
-import type { CheckResults, FilesClaim, FilesVerdict, LineNote } from './verdict'
+import type { CheckResults, FilesClaim, FilesVerdict, LineNote, WrongEnd } from './verdict'
+import { namespacesOfConflict } from './verdict'
 
 /**
  * `objects` is what the cluster's objects show about these files, if the caller has read any.
@@ -67,6 +75,7 @@ function checkDirectory(
     { conflicts: conflictsOfRules(workspace, compared) },
     { conflicts: conflictsOfInheritedRules(workspace, namespaces) },
     checkGuarantees(files, namespaces),
+    { conflicts: wrongEndsOfGuarantees(files).filter((one) => concerns(one, namespaces)) },
     { conflicts: conflictsOfWorkloads(files, namespaces) },
     { conflicts: conflictsOfDns(files, namespaces) },
     ...checkOtherEnds(files, permits),
@@ -77,6 +86,7 @@ function checkDirectory(
     { doubts: doubtsOfLines(files, added) },
     { doubts: denied.flatMap((pattern) => doubtsOfDenied(files, workspace, pattern)) },
     { notes: added.flatMap((pattern) => absentEndsOf(files, 'allow', pattern)) },
+    { notes: added.flatMap((pattern) => sharedLabelsOf(files, pattern)) },
     { notes: denied.flatMap((pattern) => absentEndsOf(files, 'block', pattern)) },
   ]
 }
@@ -92,8 +102,21 @@ function checkConnection(
   )
   const absent = absentEndsOf(files, kind === 'allowed' ? 'allow' : 'block', pattern)
   const common = { notes: [...absent, ...notes, ...conflictsOfWorkloads(files, ends)] }
-  if (kind === 'allowed') return [checkAllowed(files, pattern), checkWaysOfAllowed(files, pattern, address), common]
+  if (kind === 'allowed') {
+    const ofEnds = { conflicts: addedWrongGuarantees(files, former), notes: sharedLabelsOf(files, pattern) }
+    return [checkAllowed(files, pattern), checkWaysOfAllowed(files, pattern, address), ofEnds, common]
+  }
   const wrong = findWrongEnd(files, 'block', pattern)
   const ofEnds = { conflicts: wrong === undefined ? [] : [wrong], doubts: doubtsOfDenied(files, former, pattern) }
   return [checkBlocked(files, pattern), ofEnds, common]
+}
+
+function addedWrongGuarantees(files: CheckedFiles, former: Workspace): readonly WrongEnd[] {
+  const found = wrongEndsOfGuarantees(files)
+  const known = found.length === 0 ? [] : wrongEndsOfGuarantees({ ...files, workspace: former })
+  return found.filter(({ connection }) => !known.some((one) => one.connection.join() === connection.join()))
+}
+
+function concerns(conflict: WrongEnd, namespaces: readonly string[]): boolean {
+  return namespacesOfConflict(conflict).some((glob) => namespaces.some((name) => matchesGlob(glob, name)))
 }

@@ -30,6 +30,8 @@ export type ObjectFacts = {
   readonly servedPortsOf: (end: PodsEnd) => readonly ServedPort[] | undefined
   /** Returns the present selector of a workload, if no selector of its line selects one of its pods. */
   readonly missedSelectorOf: (line: WorkloadLine) => SelectedPods | undefined
+  /** Returns the other workloads that no selector tells from a workload, as `NAMESPACE/NAME`. */
+  readonly lookalikesOf: (end: PodsEnd) => readonly string[]
   /** True if the objects show cluster DNS, and it is none of these servers. */
   readonly hasDnsOutside: (servers: readonly AccessEnd[]) => boolean
   readonly namespaces: () => readonly string[]

@@ -129,7 +129,7 @@ export type RuleAdmits = {
 /** A line has the name, the address or the port of a Service, a protocol that the server lacks on that port, or a port that has moved. */
 export type WrongEnd = {
   readonly kind: 'wrong-end'
-  readonly verb: 'allow' | 'block'
+  readonly verb: 'allow' | 'block' | 'never'
   readonly cause: 'service' | 'protocol' | 'moved'
   readonly connection: TypedConnection
   readonly meant: TypedConnection
@@ -176,6 +176,8 @@ export type LineNote =
   | LabelsDiffer
   /** An imported line has only one half of its connection. */
   | { readonly kind: 'half'; readonly conflict: ConnectionConflict }
+  /** No selector tells the pods of `others` from those of an end. */
+  | { readonly kind: 'labels-shared'; readonly end: string; readonly others: readonly string[] }
   /** The objects have no pod of an end. */
   | { readonly kind: 'end-absent'; readonly end: string }
   /** The server declares only these other ports. */

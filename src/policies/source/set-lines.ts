@@ -5,6 +5,7 @@ import { matchesGlob } from '#base/glob'
 import { badRequest } from '#diagnosis/context/query-error'
 import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
 import { addressOf } from '#policies/check/resolve-ends'
+import type { FilesVerdict } from '#policies/check/verdict'
 import type { Pattern } from '#policies/patterns/pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -52,6 +53,7 @@ export function setLines(given: Workspace, typed: LinesChoice, setting: LinesSet
     ? ({ kind: 'directory', namespaces: [] } as const)
     : ({ kind, pattern, address, former: converted } as const)
   const verdict = verdictOf(setting, workspace, claim)
+  rejectEvadedGuarantee(verdict)
   const warnings = [
     ...resolutionOf(typed.pattern, pattern),
     ...change.warnings,
@@ -60,6 +62,15 @@ export function setLines(given: Workspace, typed: LinesChoice, setting: LinesSet
   ]
   const report = { ...reportOf(verdict, warnings), ...changed }
   return { report, edited: editedSince(given, workspace) }
+}
+
+/** The guarantee has the name or the port of a Service, and was meant to forbid this connection. */
+function rejectEvadedGuarantee({ conflicts }: FilesVerdict): void {
+  const evaded = conflicts.filter((conflict) => conflict.kind === 'wrong-end').find(({ verb }) => verb === 'never')
+  if (evaded !== undefined)
+    throw badRequest(
+      `no file was changed, because the guarantee at ${evaded.line} is about this call to the Service at ${evaded.connection[1]}\nPolicies see its pods, so write ${evaded.meant[1]} in that guarantee.`,
+    )
 }
 
 function endNamespacesOf(workspace: Workspace, pattern: Pattern): readonly string[] {

@@ -106,6 +106,8 @@ export const forwardingFix =
   'delete the rule for the nodes, which forward every client, and set externalTrafficPolicy: Local in the Service'
 
 function wordWrongEnd({ verb, cause, connection, meant, line }: WrongEnd): string {
+  if (verb === 'never')
+    return `The guarantee at ${line} forbids nothing, because policies see a call to the Service at ${connection[1]} as ${meant.join(' → ')}, and that call works. Write ${meant[1]} there.`
   const effect = `The line${line === undefined ? '' : ` at ${line}`} ${verb === 'allow' ? 'opens' : 'blocks'} nothing`
   if (cause === 'moved') return `${effect}, because the Service that led to ${connection[1]} now leads to ${meant[1]}.`
   return cause === 'service'

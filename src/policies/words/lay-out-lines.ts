@@ -141,6 +141,7 @@ function layOutConflict(conflict: LineConflict, { action, commandOf }: LinesLayo
 }
 
 function layOutMeant({ verb, meant }: WrongEnd, commandOf: LinesLayout['commandOf']): readonly Block[] {
+  if (verb === 'never') return []
   return [{ kind: 'commands', label: 'Fix', intro: `To ${verb} that call:`, commands: [commandOf(verb, meant)] }]
 }
 
@@ -170,6 +171,10 @@ function wordWarning(
       return wordConflict(warning)
     case 'half':
       return wordConflict(warning.conflict)
+    case 'labels-shared':
+      return [
+        `The rules for ${warning.end} also apply to ${joinWithLimit(warning.others, 5)}, because no label tells their pods apart. To separate them, give the pods of ${warning.end} a label of their own.`,
+      ]
     case 'end-absent':
       return [`The input has no pod of ${warning.end}. The line applies to any that appears.`]
     case 'port-undeclared':
