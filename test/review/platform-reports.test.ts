@@ -22,11 +22,16 @@ test('a denied name has a wildcard of its domain as the closest rule', async () 
   expect([code, out.replaceAll(/\s+/g, ' ')]).toEqual([1, expect.stringContaining('*.example.net matches one label')])
 })
 
-test("--flows names a plugin's own log, and the way to get flows", async () => {
+test.each([
+  JSON.stringify({ 'Src IP': '10.1.0.5', 'Dest IP': '10.1.0.9', 'Dest Port': 80, Proto: 'TCP', Verdict: 'DENY' }),
+  'Jan  5 22:08:31 node-b kernel: calico-packet: IN=eth0 OUT=cali1 SRC=10.1.0.5 DST=10.1.0.9 PROTO=TCP SPT=40001 DPT=80 SYN URGP=0',
+])("--flows names a plugin's own log, and the way to get flows: %s", async (line) => {
   const { write, review } = statedCluster(shop)
-  const denial = { 'Src IP': '10.1.0.5', 'Dest IP': '10.1.0.9', 'Dest Port': 80, Proto: 'TCP', Verdict: 'DENY' }
-  write('flows.jsonl', `${JSON.stringify(denial)}\n`)
-  expect(await review()).toMatchObject({ code: 2, err: expect.stringMatching(/plugin's own log.*portolan record/s) })
+  write('flows.jsonl', `${line}\n`)
+  expect(await review()).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(/plugin's own log.*portolan record.*explain/s),
+  })
 })
 
 test('on EKS, a new policy has a unique name of at most 57 characters', async () => {

@@ -257,14 +257,19 @@ function abandon(scan: Scan, reading: Reading): void {
 
 function skip(scan: Scan, code: number): void {
   scan.isSkipping = true
-  if (scan.skipped.length < 400) scan.skipped += String.fromCharCode(code)
+  if (scan.skipped.length < 1000) scan.skipped += String.fromCharCode(code)
 }
 
 function endSkippedLine(scan: Scan, reading: Reading): void {
   const isHarmless = !scan.isSkipping || isShellLine(scan.skipped.trimEnd())
+  const { skipped } = scan
   scan.isSkipping = false
   scan.skipped = ''
   if (isHarmless) return
+  if (parseLabeledLine(skipped) !== undefined) {
+    report(reading, 'flows.not-a-flow', { line: scan.line, message: ofPlugin })
+    return
+  }
   report(reading, 'flows.not-json', {
     line: scan.line,
     message: 'expected a JSON object; skipped the rest of the line',

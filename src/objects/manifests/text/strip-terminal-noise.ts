@@ -1,9 +1,8 @@
 /** Removes the terminal and chat text around pasted objects. Line numbers do not change. */
-import type { Finding } from '#base/finding'
+import { type Finding, type Origin, printOrigin } from '#base/finding'
 import { isShellLine } from '#base/shell-line'
 import type { Gap } from '#objects/model/gap'
 import { manifestFinding } from '../findings'
-import { unparsableGap } from '../gaps/unparsable-text'
 
 export type StrippedText = {
   readonly text: string
@@ -32,11 +31,21 @@ export function stripTerminalNoise(original: string, file: string): StrippedText
     for (; counted < offset; counted++) if (text[counted] === '\n') line++
     const origin = { file, line }
     const message = `skipped a message from kubectl: ${JSON.stringify(content.slice(0, 200))}`
-    if (isError) gaps.push(unparsableGap('', origin))
+    if (isError) gaps.push(gapOfError(origin))
     findings.push(manifestFinding(isError ? 'manifest.api-error' : 'manifest.skipped-line', { message, origin }))
     return ''
   })
   return { text: stripped, findings, gaps }
+}
+
+/** The objects of a failed request are as unknown as those of a broken document. */
+function gapOfError(origin: Origin): Gap {
+  return {
+    reason: 'unparsable',
+    origin,
+    message: `${printOrigin(origin)} has an error from kubectl in place of some objects`,
+    hint: 'fix that error and export the objects again',
+  }
 }
 
 function blank(text: string): string {
