@@ -8,6 +8,8 @@ export type FlowLine = {
   readonly client: { readonly namespace: string; readonly name: string } | { readonly address: string } | undefined
   /** The server as `NAMESPACE/NAME`, a host name or an address, with its port. */
   readonly server: string
+  /** The source port, if the line does not show whether its packet is a request or a reply. */
+  readonly senderPort?: number
   readonly error: ConnectionError
   readonly isDropped: boolean
   /** A policy denies the connection, and audit mode lets it through. */

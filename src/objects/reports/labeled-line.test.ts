@@ -13,6 +13,7 @@ test.each([
   '{"level":"info","msg":"Flow Info:  ","Src IP":"10.1.0.5","Src Port":40001,"Dest IP":"10.1.0.9","Dest Port":8080,"Proto":"TCP","Verdict":"DENY"}',
   '{"level":"info","msg":"Flow Info: Src IP: 10.1.0.5 Src Port: 40001 Dest IP: 10.1.0.9 Dest Port: 8080 Proto TCP Verdict DENY Direction ingress"}',
   '{"dest_ip":"10.1.0.9","dest_name":"-","dest_port":8080,"source_ip":"10.1.0.5","proto":"tcp","action":"deny"}',
+  'Node: node-b;SIP: 10.1.0.5;SPORT: 37758;DIP: 10.1.0.9;DPORT: 8080;PROTOCOL: TCP;PolicyVerdict: DENY',
   packet('DROP by policy shop/api'),
   packet('calico-drop:', 'SRC=10.1.0.9 DST=10.1.0.5', 'SPT=8080 DPT=40001 WINDOW=28400 RES=0x00 ACK SYN'),
 ])('a denial has its client, its server and its port: %s', (line) => {

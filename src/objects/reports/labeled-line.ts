@@ -1,6 +1,6 @@
 /**
  * Parses a record of one packet or flow by the names of its fields, whether it is JSON, `KEY=VALUE` or `Key: value`.
- * That covers AWS's network policy agent, Calico's flow logs, and the netfilter logs of Calico and kube-router.
+ * That covers AWS's network policy agent and its records in CloudWatch, Calico's flow logs, and the netfilter logs of Calico and kube-router.
  */
 
 import { canonicalIp, printEndpoint } from '#base/ip'
@@ -8,19 +8,19 @@ import { droppedPacketError, type FlowLine } from './flow-line'
 import { unknownError } from './guess-error'
 
 const field = (names: string, value: string): RegExp =>
-  new RegExp(String.raw`(?:^|[\s,{"])(?:${names})"?(?: ?[:=] ?| )"?(${value})(?=[\s,"}]|$)`, 'i')
+  new RegExp(String.raw`(?:^|[\s,;{"])(?:${names})"?(?: ?[:=] ?| )"?(${value})(?=[\s,;"}]|$)`, 'i')
 
 const [source, destination] = ['(?:src|source)', '(?:dst|dest|destination)']
 const address = String.raw`[\da-f.:]{3,45}`
 const port = String.raw`\d{1,5}`
 
 const fields = {
-  source: field(`${source}(?:[ _]?ip)?`, address),
-  destination: field(`${destination}(?:[ _]?ip)?`, address),
-  sourcePort: field(`spt|${source}[ _]?port`, port),
-  destinationPort: field(`dpt|${destination}[ _]?port`, port),
+  source: field(`sip|${source}(?:[ _]?ip)?`, address),
+  destination: field(`dip|${destination}(?:[ _]?ip)?`, address),
+  sourcePort: field(`spt|sport|${source}[ _]?port`, port),
+  destinationPort: field(`dpt|dport|${destination}[ _]?port`, port),
   protocol: field('proto(?:col)?', 'tcp|udp|sctp'),
-  verdict: field('verdict|action', '[a-z/]{4,20}'),
+  verdict: field('(?:policy)?verdict|action', '[a-z/]{4,20}'),
 }
 
 /** Netfilter logs no verdict. Its prefix has one if the rule's author has put it there. */
@@ -39,7 +39,9 @@ export function parseLabeledLine(line: string): FlowLine | undefined {
   const serverPort = Number(read(isReply ? 'sourcePort' : 'destinationPort'))
   if (!(serverPort > 0 && serverPort <= 65535)) return undefined
   const isDropped = denial.test(verdict)
+  const senderPort = / SYN /.test(line) ? undefined : Number(read('sourcePort'))
   return {
+    ...(senderPort && senderPort <= 65535 && { senderPort }),
     client: { address: client },
     server: printEndpoint(host, serverPort),
     error: {

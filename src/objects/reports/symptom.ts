@@ -34,6 +34,8 @@ export type Symptom = {
   readonly writer?: { readonly name: string; readonly namespace?: string | undefined } | undefined
   /** The client's address, if a flow event gives it and names no pod. */
   readonly clientAddress?: string | undefined
+  /** Its port, if the event can also be about a reply, whose sender is the server. */
+  readonly senderPort?: number | undefined
   readonly client: 'pod' | 'api-server' | 'kubelet' | 'outside'
   readonly isToApiServer: boolean
   /** The error arose at the proxy that `HTTPS_PROXY` or a like setting names. */
@@ -100,7 +102,7 @@ export function parseFlowLine(line: string): FlowLine | undefined {
 }
 
 /** The text has only the server, so that no search for names takes the client or an identity for the destination. */
-function symptomOfFlow({ client, server, error, isAudited }: FlowLine, line: string): Symptom {
+function symptomOfFlow({ client, server, error, isAudited, senderPort }: FlowLine, line: string): Symptom {
   return {
     error,
     ...timeOfText(line),
@@ -111,6 +113,7 @@ function symptomOfFlow({ client, server, error, isAudited }: FlowLine, line: str
     isOfReverseProxy: false,
     isFlowEvent: true,
     ...(isAudited && { isAudited }),
+    ...(senderPort && { senderPort }),
     text: server,
     line,
     count: 1,

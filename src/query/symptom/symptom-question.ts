@@ -22,6 +22,7 @@ import { isHeadless } from '#objects/model/service'
 import { printAddress } from '#objects/reports/connection-error'
 import { parseSymptom } from '#objects/reports/symptom'
 import { targetQuestion, withClient } from '#query/dependency/parse-question'
+import { withServerOfReply } from './denied-reply'
 import { reporterOf, successorsOf } from './find-client'
 import { type Found, findSubject, homeOfName, isForwarded } from './find-subject'
 import { withKnownHost } from './known-host'
@@ -30,7 +31,8 @@ import { withoutSearchDomain } from './searched-name'
 import { publicPartOf, siteQuestion } from './site-question'
 
 export function symptomQuestion(context: Context, written: Symptom, source: string | undefined): SymptomQuestion {
-  const given = withFullTime(context, source ? { ...written, client: 'pod' } : written, timeOfInput(context))
+  const oriented = withServerOfReply(context, written)
+  const given = withFullTime(context, source ? { ...oriented, client: 'pod' } : oriented, timeOfInput(context))
   const client = clientOf(context, given, source)
   const workload = client.kind === 'workload' ? client.workload : undefined
   const { symptom, found } = withSubject(
