@@ -5,6 +5,8 @@ test.each([
   [['*.example.net'], 'files.eu.example.net', 'matches one label, and files.eu.example.net has 2'],
   [['*.example.net'], 'Example.net.', 'matches the names below example.net, but not that name'],
   [['api.example.net', 'api.eu.example.net'], 'files.eu.example.net', 'it allows api.eu.example.net, and not'],
+  [['api.github.com', 'api.stirpe.com'], 'api.stripe.com', 'it allows api.stirpe.com, which nearly matches'],
+  [['*.exmaple.net'], 'files.example.net', 'it allows *.exmaple.net, which nearly matches'],
 ])('%j fails for %s', (patterns, name, why) => {
   expect(failingPartOfName(patterns, name)?.why).toContain(why)
 })

@@ -1,10 +1,17 @@
-/** Says why a rule for DNS names fails for a name in the same domain, for which it was probably meant. */
+/** Says why a rule for DNS names fails for a name that it was probably meant for: one in its domain, or one typo away. */
 
+import { isOneEditApart } from '#base/one-edit-apart'
 import type { FailingPart } from './semantics'
 
 /** `patterns` are the names and wildcards of one peer, none of which matches `asked`. */
 export function failingPartOfName(patterns: readonly string[], asked: string): FailingPart | undefined {
   const name = normalize(asked)
+  const mistyped = patterns.find((pattern) => isOneEditApart(normalize(pattern), nameInFormOf(pattern, name)))
+  if (mistyped !== undefined) {
+    const meant = nameInFormOf(mistyped, name)
+    const why = `it allows ${mistyped}, which nearly matches ${name}`
+    return { part: 'name', why, fix: `correct ${mistyped} to ${meant} if that is a typo` }
+  }
   const [closest] = patterns
     .map((pattern) => ({ pattern, shared: countSharedLabels(normalize(pattern), name) }))
     .filter(({ shared }) => shared >= 2)
@@ -20,6 +27,11 @@ export function failingPartOfName(patterns: readonly string[], asked: string): F
   const further = name.split('.').length - shared
   const why = `the wildcard of ${pattern} matches one label, and ${name} has ${further} in its place`
   return { part: 'name', why, fix: `${fix}, or *.${name.slice(name.indexOf('.') + 1)}` }
+}
+
+/** Gives the name the wildcard label of the pattern, if that has one. */
+function nameInFormOf(pattern: string, name: string): string {
+  return pattern.startsWith('*.') ? name.replace(/^[^.]+/, '*') : name
 }
 
 function normalize(name: string): string {
