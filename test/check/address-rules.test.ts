@@ -3,9 +3,15 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { metadataProxies, metadataServer, serviceProxies } from '#objects/model/address-rules'
+import {
+  metadataNames,
+  metadataProxies,
+  metadataServer,
+  nodeAgentAddresses,
+  serviceProxies,
+} from '#objects/model/address-rules'
 import { statusesOf } from '../support/call-statuses'
-import { podNameOf, stock, till } from '../support/cilium-shop'
+import { object, podNameOf, stock, till } from '../support/cilium-shop'
 import {
   addresses,
   daemonSet,
@@ -22,6 +28,30 @@ const egress = (...rules: readonly object[]): object => networkPolicy(till, { po
 const toBlock = (cidr: string, port: number): object => ({ to: [{ ipBlock: { cidr } }], ports: [{ port }] })
 const replaced = (objects: readonly object[], from: string, to: string): readonly object[] =>
   JSON.parse(JSON.stringify(objects).replaceAll(from, to))
+
+const toDns = { to: [{ namespaceSelector: {} }], ports: ['UDP', 'TCP'].map((protocol) => ({ port: 53, protocol })) }
+const ciliumEgress = (...rules: readonly object[]): object =>
+  object('cilium.io/v2', 'CiliumNetworkPolicy', 'store/till', {
+    spec: { endpointSelector: { matchLabels: till.labels }, egress: rules },
+  })
+const diagnosed = (status: string) => ({ path: status, eval: status, explain: status })
+const everywhere = (status: string) => ({ ...diagnosed(status), check: status })
+
+function eksWith(variables: Record<string, string>, address: string): readonly object[] {
+  const env = JSON.stringify(Object.entries(variables).map(([name, value]) => ({ name, value })))
+  const image = '"image":"amazon-k8s-cni:v1.20.0"'
+  return replaced(entranceCluster({ platform: 'the AWS VPC CNI', address }), image, `${image},"env":${env}`)
+}
+
+/** Returns the output of a command on one line. */
+async function answerOf(objects: readonly object[], words: readonly string[]): Promise<string> {
+  const root = mkdtempSync(join(tmpdir(), 'portolan-addresses-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const cluster = join(root, 'cluster.json')
+  writeFileSync(cluster, JSON.stringify({ apiVersion: 'v1', kind: 'List', items: objects }))
+  const { out, err } = await runWords([...words, '--from', cluster])
+  return (out + err).replaceAll(/\s+/g, ' ')
+}
 
 /** Reviews a policy for a recorded call of `store/till`, which also has the address in a setting. */
 async function passesReview(objects: readonly object[], policy: object, address: string): Promise<boolean> {
@@ -76,18 +106,119 @@ describe.each(metadataProxies)('the metadata address behind $name', ({ name, add
 
 describe('IPv4 egress in an IPv6 cluster of EKS', () => {
   const address = '198.51.100.20:443'
-  const clusterWith = (variables: Record<string, string>): readonly object[] => {
-    const env = JSON.stringify(Object.entries(variables).map(([name, value]) => ({ name, value })))
-    const image = '"image":"amazon-k8s-cni:v1.20.0"'
-    return replaced(entranceCluster({ platform: 'the AWS VPC CNI', address }), image, `${image},"env":${env}`)
-  }
   test.each([
     ['is not filtered', { ENABLE_IPv6: 'true' }, [], 'unknown'],
     ['works with a rule', { ENABLE_IPv6: 'true' }, [toBlock('198.51.100.20/32', 443)], 'ok'],
     ['is denied without the second interface', { ENABLE_IPv6: 'true', ENABLE_V4_EGRESS: 'false' }, [], 'failed'],
   ])('%s', (_what, variables, rules, status) =>
-    expectEverywhere(clusterWith(variables), egress(...rules), address, status),
+    expectEverywhere(eksWith(variables, address), egress(...rules), address, status),
   )
+})
+
+describe.each(metadataNames)('the name %s', (name) => {
+  const objects = [
+    ...entranceCluster({ platform: 'Calico with iptables', address: `${name}:80` }),
+    ...daemonSet('gke-metadata-server', [{ name: 'server', image: 'proxy:1' }]),
+  ]
+  const [toAnywhere, toProxy] = [toBlock('0.0.0.0/0', 80), toBlock('169.254.169.252/32', 988)]
+  test.each([
+    ['only the address', [toAnywhere], 'unknown'],
+    ['only the proxy', [toProxy], 'unknown'],
+    ['both', [toAnywhere, toProxy], 'ok'],
+    ['neither', [], 'failed'],
+  ])('is the metadata address, with a rule for %s', (_what, rules, status) => {
+    const statuses = statusesOf([...objects, egress(toDns, ...rules)], 'store/till', `${name}:80`)
+    expect(statuses).toEqual(everywhere(status))
+  })
+
+  test('has the proxy in the first fix', async () => {
+    const out = await answerOf([...objects, egress(toDns)], ['explain', 'store/till', `${name}:80`])
+    expect(out).toContain('Also allow port 988 of 169.254.169.252')
+  })
+})
+
+describe.each(nodeAgentAddresses)('under Cilium, the address of $title', ({ addresses: [ip] }) => {
+  const address = `${ip}:80`
+  const toHost = ciliumEgress({ toEntities: ['host'] })
+  const toAddress = egress(toBlock(`${ip}/32`, 80))
+  test.each([
+    ['only the address', [toAddress], 'unknown'],
+    ['only the host', [toHost], 'unknown'],
+    ['both', [toAddress, toHost], 'ok'],
+    ['neither', [egress()], 'failed'],
+  ])('with a rule for %s', (_what, policies, status) => {
+    const objects = [...entranceCluster({ platform: 'Cilium with a tunnel', address }), ...policies]
+    expect(statusesOf(objects, 'store/till', address)).toEqual(everywhere(status))
+  })
+})
+
+describe.each([
+  [{ hostname: 'stock-1.elb.example.net' }, 'stock-1.elb.example.net:7000'],
+  [{ ip: '203.0.113.200', ipMode: 'Proxy' }, '203.0.113.200:7000'],
+])('a load balancer that no node translates, %j', (entry, address) => {
+  const cluster = entranceCluster({ platform: 'Calico with iptables', address })
+  const objects = replaced(cluster, '{"ip":"203.0.113.200"}', JSON.stringify(entry))
+  test.each([
+    ['no policy', [], 'unknown'],
+    ['a closed backend', [ingress()], 'unknown'],
+    ['a closed client', [egress(toDns)], 'failed'],
+  ])('with %s', (_what, policies, status) => {
+    expect(statusesOf([...objects, ...policies], 'store/till', address)).toMatchObject(diagnosed(status))
+  })
+
+  test.each([[['store/till']], [['internet']], [[]]])('is named by its Service for the client %j', async (client) => {
+    expect(await answerOf(objects, ['explain', ...client, address])).toMatch(/^UNKNOWN.*of Service store\/stock/)
+  })
+})
+
+describe('a pod of EKS that has only IPv6', () => {
+  const address = '198.51.100.20:443'
+  const clusterWith = (variables: Record<string, string>): readonly object[] =>
+    replaced(eksWith({ ENABLE_IPv6: 'true', ...variables }, address), '"10.42.1.9"', '"2001:db8:1::9"')
+
+  test('reaches an IPv4 address through its second interface, which path does not model', async () => {
+    const run = (...words: string[]) => answerOf(clusterWith({}), [...words, 'store/till', address])
+    expect(await run('explain')).toMatch(/^OK/)
+    expect(await run('policy', 'eval')).toMatch(/^ALLOWED/)
+    expect(await run('path')).toContain('the path is unknown')
+  })
+
+  test('reaches no IPv4 address without that interface', async () => {
+    const objects = clusterWith({ ENABLE_V4_EGRESS: 'false' })
+    expect(await answerOf(objects, ['explain', 'store/till', address])).toMatch(/^FAIL.*no IPv4 egress/)
+    expect(await answerOf(objects, ['policy', 'eval', 'store/till', address])).toMatch(/^DENIED/)
+    expect(await answerOf(objects, ['check'])).toContain('turns its IPv4 egress off')
+  })
+
+  test.each([
+    ['true', 'unknown'],
+    ['false', 'failed'],
+  ])('can reach a denied name over IPv4 if ENABLE_V4_EGRESS is %s', (value, status) => {
+    const objects = [...clusterWith({ ENABLE_V4_EGRESS: value }), egress({ ports: toDns.ports })]
+    expect(statusesOf(objects, 'store/till', 'api.example.net:443')).toMatchObject(diagnosed(status))
+  })
+})
+
+test.each([
+  ['api.example.net', /^ALLOWED/],
+  ['api.exmaple.net', /^DENIED.*closest rule.*api\.exmaple\.net/],
+])('policy eval compares a name with the rule for %s', async (matchName, expected) => {
+  const lookups = { toPorts: [{ ports: [{ port: '53', protocol: 'ANY' }], rules: { dns: [{ matchPattern: '*' }] } }] }
+  const policy = ciliumEgress({ toEntities: ['cluster'], ...lookups }, { toFQDNs: [{ matchName }] })
+  const objects = [...entranceCluster({ platform: 'Cilium with a tunnel' }), policy]
+  const out = await answerOf(objects, ['policy', 'eval', 'store/till', 'api.example.net:443'])
+  expect(out).toMatch(expected)
+  expect(out).not.toContain('8.8.8.8')
+})
+
+test.each([
+  ['from a declared port is a reply', 7000, /^UNKNOWN store\/till → store\/stock:7000: reply packet dropped/],
+  ['from any other port is a request', 20_000, /^FAIL store\/stock cannot reach store\/till\S*:42188/],
+])('a denied packet to an ephemeral port %s', async (_what, port, expected) => {
+  const closed = networkPolicy(till, { policyTypes: ['Ingress'] })
+  const line = `Src IP: ${stock.ip} Src Port: ${port} Dest IP: 10.42.1.9 Dest Port: 42188 Proto: TCP Verdict: DENY`
+  const objects = [...entranceCluster({ platform: 'the AWS VPC CNI' }), closed]
+  expect(await answerOf(objects, ['explain', line])).toMatch(expected)
 })
 
 describe.each(['a load balancer', 'an external IP'] as const)('the address of %s', (kind) => {
@@ -114,8 +245,6 @@ describe.each(['a load balancer', 'an external IP'] as const)('the address of %s
     expect(await passesReview(objects, rules.address, address)).toBe(false)
   })
 })
-
-const diagnosed = (status: string) => ({ path: status, eval: status, explain: status })
 
 test.each([
   ['the client', '198.51.100.0/24', 'failed'],

@@ -25,7 +25,8 @@ export function openPolicyQuestions(scope: Scope): readonly string[] {
       ? []
       : `whether policies let ${printRef(refOf(from))} reach ${name ? keyOf(name) : target}, because ${policyDoubt}`,
   )
-  const links = hasPolicies ? own.flatMap((one) => questionOfLink(context, one) ?? []) : []
+  const stoppable = hasPolicies ? own : own.filter(({ outcome }) => outcome.kind === 'no-family')
+  const links = stoppable.flatMap((one) => questionOfLink(context, one) ?? [])
   return [undecided, links].flatMap(([first, ...rest]) =>
     first === undefined
       ? []
@@ -45,6 +46,7 @@ function questionOfLink(context: Context, resolution: Resolution): string | unde
   const { dependency, outcome } = resolution
   const { from, target, port, doubt } = dependency
   if (doubt === 'idle' || isWebAddressInText(dependency, port) || !isUnprovenLink(context, resolution)) return undefined
-  const denial = outcome.kind === 'denied' ? outcome : externalDenialOf(context, resolution)
+  const denial =
+    outcome.kind === 'denied' || outcome.kind === 'no-family' ? outcome : externalDenialOf(context, resolution)
   return denial && `whether ${printRef(refOf(from))} needs ${target}, because ${denial.reason}`
 }

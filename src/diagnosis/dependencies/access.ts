@@ -2,7 +2,7 @@
 
 import { type Family, parseIp } from '#base/ip'
 import type { Context } from '#diagnosis/context/context'
-import { addressDoubtCode, redirectOf } from '#diagnosis/context/platform/address-rules'
+import { addressDoubtCode, hasOtherForm } from '#diagnosis/context/platform/address-rules'
 import { evaluateConnection, preparedPoliciesOf } from '#diagnosis/context/policies'
 import { stableLabels } from '#flows/stable-labels'
 import { classOf } from '#network/policy/evaluate/classify'
@@ -59,7 +59,7 @@ export function accessOfAny(
       (http === undefined || policyIndex.semantics.evaluateRequest === undefined) &&
       !isOnHost(source) &&
       !context.evaluatesMesh &&
-      redirectOf(context, connection) === undefined &&
+      !hasOtherForm(context, connection) &&
       !seenDestination(policyIndex.semantics.view, calledServiceOf(connection, family))
     if (isDecided && decideConnection(policyIndex, { ...ends, ...at }) === 'allowed') return { kind: 'ok', connection }
     const { answer } = evaluateConnection(context, connection)

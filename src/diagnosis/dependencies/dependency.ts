@@ -107,6 +107,8 @@ export type DependencyFault =
   | { readonly kind: 'no-port' }
   /** The node that gets a call to `entrance` sends it to no backend. */
   | { readonly kind: 'not-forwarded'; readonly reason: string }
+  /** The client has no address in the IP family of its target. */
+  | { readonly kind: 'no-family'; readonly reason: string; readonly fix: string }
   /** The client's sidecar answers with `status`, because of a VirtualService. */
   | { readonly kind: 'not-routed'; readonly route: Meta; readonly status: number; readonly reason: string }
   /** The client uses the port of a headless Service, and the pods listen on `targetPort`. */

@@ -116,6 +116,8 @@ export function describeOutcome(resolution: Resolution, fault: DependencyFault):
         message: `${subject} gets no packets from this client at that address: ${fault.reason}`,
         hint: `call the Service by its name, ${name.name}.${name.namespace}.svc; portolan path shows the rule`,
       }
+    case 'no-family':
+      return { code: 'check.dependency-blocked', title: 'No IPv4 egress', message: fault.reason, hint: fault.fix }
     case 'no-route':
       return {
         code: 'platform.api-backend-unreachable',

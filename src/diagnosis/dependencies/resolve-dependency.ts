@@ -13,6 +13,7 @@ import { listDependencies } from './list-dependencies'
 import type { PodSet } from './pod-sets'
 import { resolveBackends } from './stages/backends'
 import { resolveEntrance } from './stages/entrance'
+import { resolveFamily } from './stages/family'
 import { resolveMeshRoute } from './stages/mesh-route'
 import { resolveTargetName } from './stages/name'
 import { resolvePolicy } from './stages/policy'
@@ -22,6 +23,7 @@ import { resolveServicePort } from './stages/port'
 const stages: readonly (readonly [StageName, (context: Context, progress: Progress) => Progress])[] = [
   ['name', resolveTargetName],
   ['name', resolveDnsQuery],
+  ['route', resolveFamily],
   ['route', resolveMeshRoute],
   ['service', resolveServicePort],
   ['service', resolveEndpoints],

@@ -6,6 +6,7 @@ import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import { type Context, memoizePerObjects } from '#diagnosis/context/context'
 import { contextWithMesh } from '#diagnosis/context/mesh'
+import { doubtOfBalancerHost } from '#diagnosis/context/platform/own-balancer'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { internetAddresses } from '#diagnosis/context/targets/target-syntax'
 import { resolveEndpoints } from '#diagnosis/dependencies/stages/endpoints'
@@ -16,11 +17,13 @@ import { evaluateMesh } from '#network/istio/evaluate-mesh'
 import type { MeshVerdict } from '#network/istio/mesh-verdict'
 import { classOf } from '#network/policy/evaluate/classify'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
+import { hasOnlyIpv6 } from '#network/policy/evaluate/endpoint-facts'
 import { decideHop } from '#network/policy/evaluate/evaluate-direction'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { candidatesForHost } from '#network/routes/entry-point'
 import { entryPointsOf } from '#network/routes/entry-points'
 import { proxyServiceOf } from '#network/routes/listeners'
+import { fixedAddressOf } from '#objects/model/address-rules'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
 import { serviceAddresses } from '#objects/model/service'
@@ -58,10 +61,15 @@ export function withPublicAddress(given: Context, dependency: Dependency): Resol
   const context = contextWithMesh(given)
   const resolution = resolveDependency(context, dependency)
   const { client, target, port } = dependency
-  if (resolution.outcome.kind !== 'external' || client.kind !== 'workload' || target === 'localhost.') return resolution
+  if (resolution.outcome.kind !== 'external' || target === 'localhost.') return resolution
   const host = resolution.service?.externalName ?? target
+  if (client.kind !== 'workload') {
+    const doubt = doubtOfBalancerHost(context.cluster, String(host), port)
+    return doubt === undefined ? resolution : { ...resolution, policyDoubt: doubt.reason, policyDoubtFix: doubt.fix }
+  }
+  const fixed = fixedAddressOf(String(host))
   const seen = [
-    ...(dependency.address === undefined ? [] : [dependency.address]),
+    ...[dependency.address, fixed].filter((address) => address !== undefined),
     ...(context.observations ?? []).flatMap((one) => (one.host === host && one.address) || []),
     ...(context.nodes?.failures ?? []).flatMap(
       (one) => (one.name === host && one.port === port && one.destination) || [],
@@ -91,12 +99,12 @@ export function withPublicAddress(given: Context, dependency: Dependency): Resol
   const longer =
     written && resolution.name === undefined ? storedNameOf(context, dns, String(target), lookups) : undefined
   const dnsName = longer ?? written
-  const direct = (seen.length > 0 ? [...new Set(seen)] : internetAddresses.server.slice(0, 1)).flatMap(
-    (text): readonly Endpoint[] => {
-      const ip = parseIp(text)
-      return ip === undefined ? [] : [{ kind: 'address', ip, ...(dnsName && { dnsName }) }]
-    },
-  )
+  const names = dnsName && { dnsName, ...(dnsName !== host && { canonicalName: String(host) }) }
+  const assumed = internetAddresses.server[hasOnlyIpv6(pod) ? 1 : 0]
+  const direct = (seen.length > 0 ? [...new Set(seen)] : [assumed]).flatMap((text): readonly Endpoint[] => {
+    const ip = parseIp(text)
+    return ip === undefined ? [] : [{ kind: 'address', ip, ...names, ...(seen.length === 0 && { isAssumed: true }) }]
+  })
   // A sidecar decides by the name, which an assumed address does not have.
   const mesh = meshVerdictByName(context, resolution)
   const engine = mesh === undefined || mesh.decision === 'unknown' ? context : withoutMesh(context)
@@ -164,6 +172,7 @@ export function withPublicAddress(given: Context, dependency: Dependency): Resol
     const fix = `add rules.dns with a matchPattern to the egress rule for the pod’s DNS server`
     return { ...own, outcome: { ...outcome, reason, fix }, stage: 'policy' }
   }
+  if (fixed !== undefined) return { ...own, outcome, stage: 'policy' }
   const policy = outcome.policy === undefined ? 'a policy' : printRef(outcome.policy)
   const reason = `${policy} allows no egress to ${seen[0] ?? host} on port ${port}`
   const fix = `in a policy that selects only this workload, allow egress to the addresses of ${host} on port ${port}`

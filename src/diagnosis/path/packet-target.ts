@@ -9,10 +9,12 @@ import { askedBy, parseClient } from '#diagnosis/dependencies/parse-client'
 import { splitTarget } from '#diagnosis/dependencies/parse-destination'
 import { withPublicAddress } from '#diagnosis/dependencies/resolve-external'
 import { type ResolvedRequest, resolveRequest } from '#diagnosis/dependencies/resolve-request'
+import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import type { EntryPoint } from '#network/routes/entry-point'
 import { type HttpRequest, isUrl, parseRequest } from '#network/routes/http-request'
 import { proxyServiceOf } from '#network/routes/listeners'
 import { describeRule, printBackends } from '#network/routes/match-entry'
+import { fixedAddressOf } from '#objects/model/address-rules'
 import { keyOf } from '#objects/model/meta'
 import { isHeadless } from '#objects/model/service'
 
@@ -22,7 +24,11 @@ export type PacketTarget = {
   readonly note?: string
   readonly http?: HttpRequest | undefined
   readonly doubt?: string | undefined
+  /** Set if `to` is the address of an external name, or stands for it. */
+  readonly named?: NamesOfAddress
 }
+
+export type NamesOfAddress = Pick<Extract<Endpoint, { kind: 'address' }>, 'dnsName' | 'canonicalName' | 'isAssumed'>
 
 /** A route has the host, but the input does not show the address that its packets go to. */
 export class UnknownAddressError extends QueryError {
@@ -61,13 +67,24 @@ export function packetTargetOf(
   const isRouted = routed === '' ? call === undefined : routed !== undefined && coversHost(routed, request.host)
   if (isRouted && match.entry !== undefined) return { ...proxyOf(match.entry, match, request), http }
   if (call === undefined) throw badRequest(`no route has the host ${host}`)
+  const names = namesOf(call)
+  const fixed = fixedAddressOf(host)
+  if (fixed !== undefined) return { to: fixed + suffix, note: `${host} resolves to ${fixed}`, http, named: names }
   const doubt = call.dependsOnAddress && call.policyDoubt
   return {
+    named: { ...names, isAssumed: true },
     to: `internet${suffix}`,
     note: `${host} is outside the cluster; a public address stands for it`,
     http,
     doubt,
   }
+}
+
+function namesOf({ results = [] }: Resolution): NamesOfAddress {
+  const endpoint = results[0]?.endpoint
+  if (endpoint?.kind !== 'address') return {}
+  const { dnsName, canonicalName } = endpoint
+  return { ...(dnsName && { dnsName }), ...(canonicalName && { canonicalName }) }
 }
 
 function serviceOrPodOf(

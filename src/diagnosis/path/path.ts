@@ -60,7 +60,7 @@ export const defaultSourcePort = 43210
 export function queryPath(given: Context, request: PathRequest): PathReport {
   const context = contextWithMesh(given)
   const { source, port, node, backend, about } = request
-  const { to, http, note, doubt } = packetTargetOf(context, source, request.to, port)
+  const { to, http, note, doubt, named } = packetTargetOf(context, source, request.to, port)
   requireNode(context.cluster, node)
   const pathFinder = createPathFinder(context, request)
   const { question, notes } = lookUpOrReportGap(context, [source, to], () =>
@@ -80,7 +80,7 @@ export function queryPath(given: Context, request: PathRequest): PathReport {
   const follow = (own: PathQuery): PacketPath =>
     followWorstEntry(context, own, (one) => followWithIpvs(context, pathFinder, one))
   const meshed = followWithMesh(context, question, follow, http)
-  const served = withRequestRules(context, question, withPlatformAddress(context, question, meshed.path), http)
+  const served = withRequestRules(context, question, withPlatformAddress(context, question, meshed.path, named), http)
   const traced = withAddressDoubt(context.cluster, question, dropForStrayPod(context, served), {
     target: to,
     isRouted: to !== request.to,

@@ -15,6 +15,7 @@ import { workloadOfPod } from '#flows/pod-workload'
 import { requestRulePolicies } from '#network/cilium/policy/request-rules'
 import type { EndpointConnection } from '#network/policy/evaluate/endpoint'
 import { isTerminated } from '#network/policy/evaluate/endpoint-facts'
+import { fixedAddressOf } from '#objects/model/address-rules'
 import { type ExplainFinding, sentenceOf } from '#objects/model/explanation'
 import { keyOf, refOf } from '#objects/model/meta'
 import { describePod, isFromManifest } from '#objects/model/pod'
@@ -106,6 +107,8 @@ function nameStage(context: Context, resolution: Resolution): Passed | undefined
   if (isHostAlias(dependency))
     return { status: 'skipped', text: `the pod’s hostAliases give the address of ${target}, which is not checked` }
   if (!isLookedUp(dependency)) return undefined
+  const fixed = name === undefined ? fixedAddressOf(String(target)) : undefined
+  if (fixed !== undefined) return { status: 'skipped', text: `${target} is ${fixed} on Google Cloud` }
   if (name === undefined)
     return { status: 'skipped', text: `${target} is outside the cluster, so the objects do not show its address` }
   if (outcome.kind === 'no-backends' && service !== undefined && isHeadless(service))

@@ -2,8 +2,37 @@
 
 import { type CiliumVersion, ciliumVersions } from './cilium-version'
 import type { NetworkComponent } from './platforms'
+import type { Service } from './service'
 
 export const metadataServer = { address: '169.254.169.254', port: 80 } as const
+
+/** The names that Google Cloud resolves to the metadata address. */
+export const metadataNames: readonly string[] = ['metadata.google.internal', 'metadata.goog']
+
+/** The address that the platform gives a name in every cluster. */
+export function fixedAddressOf(name: string): string | undefined {
+  return metadataNames.includes(name.toLowerCase().replace(/\.$/, '')) ? metadataServer.address : undefined
+}
+
+/** An agent adds each address to a device of its node. Cilium gives it the identity `host` or `world`, by version and settings. */
+export const nodeAgentAddresses = [
+  {
+    title: 'the EKS Pod Identity Agent',
+    addresses: ['169.254.170.23', 'fd00:ec2::23'],
+    evidence:
+      'issue 34387 of cilium/cilium has host under 1.14, and issue 35989 has host under 1.15 and world under 1.16',
+  },
+] as const
+
+/**
+ * No node translates the host name of a load balancer, or its address with `ipMode: Proxy` (KEP-1860). The call leaves the
+ * cluster, and returns from an address that the load balancer chooses. Docker Desktop publishes `localhost`, which is the pod itself.
+ */
+export function untranslatedAddressesOf({ loadBalancerIngress }: Service): readonly string[] {
+  return loadBalancerIngress
+    .flatMap(({ ip, ipMode, hostname }) => [hostname, ipMode === 'Proxy' ? ip : undefined])
+    .flatMap((address) => (address && address !== 'localhost' ? address : []))
+}
 
 /** Without an `address`, the proxy listens on that of its node. A flag can change the port. */
 export type MetadataProxy = {
@@ -43,6 +72,8 @@ export const unfilteredIpv4Egress = {
   flagOn: 'enable-ipv6',
   flagOff: 'enable-v4-egress',
   variable: 'ENABLE_V4_EGRESS',
+  /** One address of 169.254.172.0/22, from which that interface gets its own. */
+  source: '169.254.172.2',
   evidence: 'the README of aws-network-policy-agent 1.4.1, and amazon-vpc-cni-k8s b52188387',
 } as const
 

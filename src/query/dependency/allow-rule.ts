@@ -5,6 +5,7 @@ import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { contextWithMesh } from '#diagnosis/context/mesh'
+import { needsNoRule } from '#diagnosis/context/platform/address-rules'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { evaluateConnection } from '#diagnosis/context/policies'
 import { declaredConnectionsOf } from '#diagnosis/dependencies/declared-connections'
@@ -35,7 +36,7 @@ export function queryAllowRule(context: Context, request: EvaluateRequest): Allo
   if (block !== undefined) return { isDenied: true, note: `${wordBlock(block)}.` }
   const caution = mayBeIntended(context, connections) ? `Note that ${unknownIntent}. ` : ''
   const { yaml, after } = withPolicies(context, allowingPolicies(contextWithMesh(context), connections))
-  if (yaml !== '' && queryEvaluate(after, request).result.allowed === true)
+  if (yaml !== '' && queryEvaluate(after, request).answers.every(({ answer }) => needsNoRule(answer)))
     return {
       isDenied: true,
       yaml,
@@ -131,7 +132,7 @@ function fixOf(
   )
   const { yaml, after } = withPolicies(context, policies)
   const isFixed =
-    connections.every((one) => evaluateConnection(after, one).answer.allowed === true) &&
+    connections.every((one) => needsNoRule(evaluateConnection(after, one).answer)) &&
     (asker === undefined || resolveDependency(after, dependency).blockedQuery === undefined)
   if (policies[0] === undefined || !isFixed) return undefined
   const lacking = [...groupBy(policies, ({ owner }) => `${owner.namespace}/${owner.name}`)].map(

@@ -26,7 +26,7 @@ import {
   restrictToFamilyOf,
 } from '#diagnosis/context/targets/resolve-target'
 import { type ProtocolName, parseProtocol, splitPort, targetAndPort } from '#diagnosis/context/targets/target-syntax'
-import { packetTargetOf } from '#diagnosis/path/packet-target'
+import { type NamesOfAddress, packetTargetOf } from '#diagnosis/path/packet-target'
 import { ciliumSemantics } from '#network/cilium/policy/semantics'
 import type { Entrance } from '#network/policy/evaluate/endpoint'
 import { answerImpossible, evaluatePolicies } from '#network/policy/evaluate/evaluate-policies'
@@ -60,16 +60,16 @@ export type EvaluateReport = Report<EvaluateResult> & {
 
 export function queryEvaluate(given: Context, typed: EvaluateRequest): EvaluateReport {
   const context = contextWithMesh(given)
-  const { to, http, note, doubt } = packetTargetOf(context, typed.source, typed.to, typed.port)
+  const { to, http, note, doubt, named } = packetTargetOf(context, typed.source, typed.to, typed.port)
   const request = { ...typed, to }
-  const isByAddress = parseIp(splitPort(to).text) !== undefined
+  const isByAddress = named === undefined && parseIp(splitPort(to).text) !== undefined
   const findings = policyFindings(context)
   const requested = lookUpOrReportGap(context, [request.source, request.to], () => resolveRequest(context, request))
   const { source, target } = requested
   const hidden = [...memberGaps(context, source), ...memberGaps(context, target)]
   const { routes, notes } = connectionsOf(context, requested, hidden)
   const entered = requested.entrance === undefined ? [] : throughEntrance(context, routes, requested.entrance)
-  const called: typeof entered = entered.length > 0 ? entered : routes
+  const called: typeof entered = entered.length > 0 ? entered : routes.map((route) => withNames(route, named))
   const evaluated = called.map(({ stoppedBy, ...route }) => ({
     route,
     ...(stoppedBy === undefined
@@ -88,7 +88,6 @@ export function queryEvaluate(given: Context, typed: EvaluateRequest): EvaluateR
   const gaps = isDenied ? [] : [...hidden, ...evaluated.flatMap((one) => one.gaps)]
   const assumptions = [
     ...noteOverlayAddress(context, source),
-    ...noteProxy(context, target),
     ...noteSourceNat(requested),
     ...noteOtherEngine(context, answers),
   ]
@@ -104,6 +103,15 @@ export function queryEvaluate(given: Context, typed: EvaluateRequest): EvaluateR
     answers,
     notes: [...noteIntent(given, answers), ...(note === undefined ? [] : [note]), ...notes],
   }
+}
+
+/** A rule for DNS names matches the name that the client asked for, and not the address. */
+function withNames(route: ConnectionRoute, names: NamesOfAddress | undefined): ConnectionRoute {
+  const { connection } = route
+  if (names?.dnsName === undefined || connection.target.kind !== 'address') return route
+  const endpoint = { ...connection.target, ...names }
+  const target = { ...route.target, name: names.canonicalName ?? names.dnsName, endpoint }
+  return { ...route, target, connection: { ...connection, target: endpoint } }
 }
 
 /** Leaves out the advice on how to allow the connection. */
@@ -273,18 +281,6 @@ function noteSourceNat({ source, target, entrance }: ResolvedRequest): readonly 
     : [
         'policies see the client IP. With externalTrafficPolicy Cluster a node can replace it, which portolan path shows',
       ]
-}
-
-function noteProxy({ cluster }: Context, target: PolicyTarget): readonly string[] {
-  const ip = addressOfEnd(target)
-  const address = ip && printIp(ip)
-  const service =
-    address &&
-    [...cluster.services.values()].find((one) => one.loadBalancerIngress.some((entry) => entry.ip === address))
-  if (!service) return []
-  return [
-    `${address} is the load balancer of Service ${keyOf(service.meta)} with ipMode Proxy, so nodes do not translate it. Its own connection to the backends is not evaluated`,
-  ]
 }
 
 /** Notes when another policy engine would decide differently. Only the policies of the connection's namespaces are compiled for this. */

@@ -11,7 +11,7 @@ import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { accessOfAny } from '#diagnosis/dependencies/access'
 import { addressResolutionsOf } from '#diagnosis/dependencies/address-connections'
 import { type DeclaredConnection, declaredConnectionsOf } from '#diagnosis/dependencies/declared-connections'
-import type { Resolution } from '#diagnosis/dependencies/dependency'
+import type { Outcome, Resolution } from '#diagnosis/dependencies/dependency'
 import { describeOutcome } from '#diagnosis/dependencies/describe-outcome'
 import { namesOwnService } from '#diagnosis/dependencies/own-service'
 import { describeWorkloadOf, podOfSet } from '#diagnosis/dependencies/pod-sets'
@@ -36,7 +36,7 @@ export const deniedCallsRule = defineRule({
   kinds: [],
   *run(scope, earlier) {
     const { context } = scope
-    const fails = ({ outcome }: Resolution): boolean => outcome.kind === 'denied' || outcome.kind === 'not-forwarded'
+    const fails = ({ outcome }: Resolution): boolean => isStopped(outcome)
     for (const resolution of provenFailures(context, addressResolutionsOf(context), fails))
       yield* deniedAddress(scope, resolution)
     if (preparedPoliciesOf(context).base.policies.length === 0) return
@@ -51,14 +51,17 @@ export const deniedCallsRule = defineRule({
   },
 })
 
+function isStopped(outcome: Outcome): outcome is Extract<Outcome, { kind: 'denied' | 'not-forwarded' | 'no-family' }> {
+  return outcome.kind === 'denied' || outcome.kind === 'not-forwarded' || outcome.kind === 'no-family'
+}
+
 function deniedAddress(scope: Scope, resolution: Resolution): readonly Fault<typeof code>[] {
   const { context } = scope
   const { client, from, path, target, port, entrance, proxyVariable } = resolution.dependency
   if (client.kind !== 'workload') return []
   const { outcome, name } = resolution
   // A workload can have the address of its own Service only to publish it.
-  if ((outcome.kind !== 'denied' && outcome.kind !== 'not-forwarded') || namesOwnService(context.cluster, resolution))
-    return []
+  if (!isStopped(outcome) || namesOwnService(context.cluster, resolution)) return []
   const text = describeOutcome(resolution, outcome)
   const address = entrance
     ? printEntrance(entrance)

@@ -1,16 +1,24 @@
 /** Applies a platform's redirects and exemptions to a pod's call to an address. Every verdict passes through here. */
 
-import { type Ip, parseIp, printIp } from '#base/ip'
+import { parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { Endpoint, EndpointConnection } from '#network/policy/evaluate/endpoint'
-import { isOnHost, nodeNameOf } from '#network/policy/evaluate/endpoint-facts'
+import { hasOnlyIpv6, isOnHost, nodeNameOf, sendingFrom } from '#network/policy/evaluate/endpoint-facts'
 import type { DirectionResult, PolicyResult } from '#network/policy/evaluate/result'
-import { type MetadataProxy, metadataProxyNamed, metadataServer } from '#objects/model/address-rules'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import {
+  type MetadataProxy,
+  metadataProxyNamed,
+  metadataServer,
+  nodeAgentAddresses,
+  unfilteredIpv4Egress,
+} from '#objects/model/address-rules'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
 import type { Context } from '../context'
 import { preparedPoliciesOf } from '../prepared-policies'
-import { unfilteredIpv4EgressOf } from './unfiltered-traffic'
+import { type AddressDoubt, doubtOfBalancer } from './own-balancer'
+import { ipv4EgressInterfaceOf, unfilteredIpv4EgressOf } from './unfiltered-traffic'
 
 type RunningProxy = MetadataProxy & { readonly title: string }
 
@@ -26,59 +34,126 @@ const runningProxyOf = memoize(({ workloads, pods }: Cluster): RunningProxy | un
   return found[0]
 })
 
-type AddressDoubt = { readonly reason: string; readonly fix: string }
 type Evaluate = (connection: EndpointConnection) => PolicyResult
+
+export const addressDoubtCode = 'policy.address-unknown'
 
 /** Returns the result for the address that the client calls, or unknown if the platform can change that result. */
 export function evaluateWithAddressRules(
   context: Context,
-  connection: EndpointConnection,
+  given: EndpointConnection,
   evaluate: Evaluate,
 ): PolicyResult {
+  const { cluster } = context
+  const { source, target, port } = given
+  if (target.kind !== 'address') return evaluate(given)
+  const result =
+    source.kind === 'pod' && !isOnHost(source) ? evaluateEgressOfPod(context, given, evaluate) : evaluate(given)
+  const doubt = result.allowed === true ? doubtOfBalancer(cluster, target, port) : undefined
+  return doubt === undefined ? result : withDoubt(result, 'ingress', doubt)
+}
+
+/** Whether no rule is missing. A load balancer can still decide the rest of the way. */
+export function needsNoRule({ allowed, egress, ingress }: PolicyResult): boolean {
+  return allowed === true || (egress.decision === 'allowed' && ingress.because[0].code === addressDoubtCode)
+}
+
+/** Whether the policies can see the call in another form than the one that the client gives it. */
+export function hasOtherForm(context: Context, connection: EndpointConnection): boolean {
+  return otherFormOf(context, connection) !== undefined
+}
+
+function evaluateEgressOfPod(context: Context, given: EndpointConnection, evaluate: Evaluate): PolicyResult {
+  const connection = fromEgressInterface(context.cluster, given)
   const written = evaluate(connection)
-  const { source, target } = connection
-  if (source.kind !== 'pod' || isOnHost(source) || target.kind !== 'address') return written
-  const doubt =
-    doubtOfExemption(context.cluster, target.ip, written) ?? doubtOfRedirect(context, { connection, written }, evaluate)
-  if (doubt === undefined) return written
+  const exemption = written.allowed === false ? doubtOfExemption(context.cluster, connection.target) : undefined
+  if (exemption !== undefined) return withDoubt(written, 'egress', exemption)
+  const other = otherFormOf(context, connection)
+  if (other === undefined) return written
+  const seen = other.target && evaluate({ ...connection, target: other.target, port: other.port })
+  if (seen?.allowed !== written.allowed) return withDoubt(written, 'egress', other)
+  return written.egress.decision === 'denied' ? withAddedFix(written, other.addition) : written
+}
+
+function withDoubt(result: PolicyResult, direction: Direction, { reason, fix }: AddressDoubt): PolicyResult {
+  const { closestRule: _closestRule, ...rest } = result[direction]
+  const because = [{ code: addressDoubtCode, sentence: reason }] as const
+  const unknown: DirectionResult = { ...rest, decision: 'unknown', because, changes: [fix] }
+  return { ...result, allowed: null, [direction]: unknown }
+}
+
+function withAddedFix(result: PolicyResult, addition: string): PolicyResult {
+  const { changes, closestRule } = result.egress
   const egress: DirectionResult = {
-    ...written.egress,
-    decision: 'unknown',
-    because: [{ code: addressDoubtCode, sentence: doubt.reason }],
-    changes: [doubt.fix],
+    ...result.egress,
+    changes: changes.map((change, at) => (at === 0 ? `${change}. ${addition}` : change)),
+    ...(closestRule && { closestRule: { ...closestRule, fix: `${closestRule.fix}. ${addition}` } }),
   }
-  return { ...written, allowed: null, egress }
+  return { ...result, egress }
 }
 
-export const addressDoubtCode = 'policy.address-unknown'
-
-function doubtOfExemption(cluster: Cluster, { family }: Ip, written: PolicyResult): AddressDoubt | undefined {
-  return family === 'ipv4' && written.allowed === false ? unfilteredIpv4EgressOf(cluster) : undefined
+/** The Pod object does not list the address of the interface for IPv4 egress. */
+function fromEgressInterface(cluster: Cluster, connection: EndpointConnection): EndpointConnection {
+  const { source, target } = connection
+  if (target.kind !== 'address' || target.ip.family !== 'ipv4' || source.kind !== 'pod') return connection
+  if (!hasOnlyIpv6(source.pod) || ipv4EgressInterfaceOf(cluster) !== 'on') return connection
+  const ip = parseIp(unfilteredIpv4Egress.source)
+  return ip === undefined ? connection : { ...connection, source: sendingFrom(source, ip) }
 }
 
-/** Returns the proxy that gets this call in place of its destination, if the policies apply after that redirect. */
-export function redirectOf(context: Context, { target, port, protocol }: EndpointConnection): RunningProxy | undefined {
-  if (port !== metadataServer.port || protocol !== 'TCP' || target.kind !== 'address') return undefined
-  if (printIp(target.ip) !== metadataServer.address) return undefined
-  return preparedPoliciesOf(context).base.semantics.hasEntities ? undefined : runningProxyOf(context.cluster)
+/** A name whose address is not known can have an IPv4 address. */
+function doubtOfExemption(cluster: Cluster, target: Endpoint): AddressDoubt | undefined {
+  const canBeIpv4 = target.kind === 'address' && (target.ip.family === 'ipv4' || target.isAssumed)
+  const unfiltered = canBeIpv4 ? unfilteredIpv4EgressOf(cluster) : undefined
+  if (unfiltered === undefined) return undefined
+  return { ...unfiltered, fix: `add an egress rule if the pod needs this call. To block it, ${unfiltered.fix}` }
 }
 
-type JudgedCall = { readonly connection: EndpointConnection; readonly written: PolicyResult }
+/** `target` is absent if the input lacks it. `addition` completes the fix of a call that is denied in both forms. */
+type OtherForm = AddressDoubt & {
+  readonly target: Endpoint | undefined
+  readonly port: number
+  readonly addition: string
+}
 
-function doubtOfRedirect(
-  context: Context,
-  { connection, written }: JudgedCall,
-  evaluate: Evaluate,
-): AddressDoubt | undefined {
-  const proxy = redirectOf(context, connection)
+function otherFormOf(context: Context, connection: EndpointConnection): OtherForm | undefined {
+  const { target } = connection
+  if (target.kind !== 'address') return undefined
+  const address = printIp(target.ip)
+  // Cilium applies its policies before a proxy's redirect.
+  return preparedPoliciesOf(context).base.semantics.hasEntities
+    ? formAsHost(address, connection)
+    : formAfterRedirect(context.cluster, address, connection)
+}
+
+function formAsHost(address: string, { port = 0 }: EndpointConnection): OtherForm | undefined {
+  const agent = nodeAgentAddresses.find(({ addresses }) => addresses.some((one) => one === address))
+  if (agent === undefined) return undefined
+  const rule = 'the entity host in a CiliumNetworkPolicy'
+  return {
+    target: { kind: 'entity', name: 'host' },
+    port,
+    reason: `${agent.title} has ${address} on the client’s node. Cilium gives that address the identity host or world, depending on its version and settings, and the policies treat the two differently`,
+    fix: `allow both ${address} and ${rule}, or neither`,
+    addition: `Also allow ${rule}, because Cilium can treat that address as the node`,
+  }
+}
+
+function formAfterRedirect(
+  cluster: Cluster,
+  address: string,
+  { source, port, protocol }: EndpointConnection,
+): OtherForm | undefined {
+  if (address !== metadataServer.address || port !== metadataServer.port || protocol !== 'TCP') return undefined
+  const proxy = runningProxyOf(cluster)
   if (proxy === undefined) return undefined
-  const target = listenerOf(context.cluster, proxy, connection.source)
-  const redirected = target && evaluate({ ...connection, target, port: proxy.port })
-  if (redirected?.allowed === written.allowed) return undefined
   const destination = `port ${proxy.port} of ${proxy.address ?? 'the client’s node'}`
   return {
-    reason: `${proxy.title} redirects ${metadataServer.address} before the policies apply, by default to ${destination}, and the policies treat the two differently`,
-    fix: `allow both ${metadataServer.address}:${metadataServer.port} and ${destination}, or neither`,
+    target: listenerOf(cluster, proxy, source),
+    port: proxy.port,
+    reason: `${proxy.title} redirects ${address} before the policies apply, by default to ${destination}, and the policies treat the two differently`,
+    fix: `allow both ${address}:${port} and ${destination}, or neither`,
+    addition: `Also allow ${destination}, to which ${proxy.title} redirects the call`,
   }
 }
 

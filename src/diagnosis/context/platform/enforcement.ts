@@ -12,7 +12,7 @@ import { findOffSetting, platformOf } from './detect-platform'
 import { platformFinding } from './findings'
 import { withHostNetworkPeers } from './host-network-peers'
 import { downAgentOf, enforcementOf, judgedPoliciesOf } from './policy-enforcement'
-import { partlyUnfilteredOf } from './unfiltered-traffic'
+import { partlyUnfilteredOf, partlyUnfilteredPodsOf, unfilteredIpv4EgressOf } from './unfiltered-traffic'
 
 const ignoredPolicies = memoize((cluster: Cluster) =>
   judgedPoliciesOf(cluster).flatMap(({ enforcement, ...policy }) =>
@@ -138,9 +138,13 @@ export function enforcementNotes({ cluster }: Context): readonly string[] {
   const { enforcement } = platformOf(cluster)
   if (enforcement.kind === 'unknown' && enforcement.condition !== undefined && cluster.networkPolicies.size > 0)
     return [`policies are enforced. ${enforcement.condition}, which the input does not show`]
-  const unfiltered = partlyUnfilteredOf(original ?? cluster).map(
-    ({ reason }) => `policies filter this traffic, although ${reason}`,
-  )
+  const ofEgress = unfilteredIpv4EgressOf(original ?? cluster)
+  const unfiltered = [
+    ...partlyUnfilteredPodsOf(original ?? cluster).map(
+      ({ reason }) => `policies filter this traffic, although ${reason}`,
+    ),
+    ...(ofEgress === undefined ? [] : [ofEgress.reason]),
+  ]
   if (ignored.length === 0) return unfiltered
   const message = [...new Set(ignored.map(({ reason }) => reason))].join(', and ')
   if (original === undefined) return [`policies apply as written, although ${message}`, ...unfiltered]

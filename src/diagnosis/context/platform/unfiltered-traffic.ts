@@ -118,25 +118,35 @@ function isEnforcedOnlyBy(cluster: Cluster, name: 'calico' | 'aws-policy-agent')
   return enforcement.kind === 'enforced' && enforcement.agents.every(({ agent }) => agent === name)
 }
 
+/** Undefined unless the input shows an IPv6 cluster of EKS. */
+export const ipv4EgressInterfaceOf = memoize((cluster: Cluster): 'on' | 'off' | undefined => {
+  const { agent, flagOn, flagOff } = unfilteredIpv4Egress
+  const agents = agentsOf(cluster, agent).filter(({ args }) => flagValueOf(args, flagOn) === 'true')
+  if (agents.length === 0) return undefined
+  return agents.some(({ args }) => flagValueOf(args, flagOff) !== 'false') ? 'on' : 'off'
+})
+
 export const unfilteredIpv4EgressOf = memoize((cluster: Cluster): Unfiltered | undefined => {
-  const { agent, policyAgent, flagOn, flagOff, variable } = unfilteredIpv4Egress
-  const hasInterface = agentsOf(cluster, agent).some(
-    ({ args }) => flagValueOf(args, flagOn) === 'true' && flagValueOf(args, flagOff) !== 'false',
-  )
-  if (!hasInterface || !isEnforcedOnlyBy(cluster, policyAgent)) return undefined
+  const { agent, policyAgent, variable } = unfilteredIpv4Egress
+  if (ipv4EgressInterfaceOf(cluster) !== 'on' || !isEnforcedOnlyBy(cluster, policyAgent)) return undefined
   return {
     answer: 'unknown',
     reason: `no policy filters the IPv4 egress of pods in this IPv6 cluster, unless ${variable} is false`,
-    fix: `set ${variable}=false in the DaemonSet ${agent}, and restart the pods`,
+    fix: `set ${variable}=false in the DaemonSet ${agent}, which cuts all IPv4 egress of every pod, and restart the pods`,
   }
 })
 
-/** The settings that let a part of the traffic pass policies that are otherwise enforced. */
-export function partlyUnfilteredOf(cluster: Cluster): readonly Unfiltered[] {
+/** The namespaces in which only some pods pass an agent. */
+export function partlyUnfilteredPodsOf(cluster: Cluster): readonly Unfiltered[] {
   const hasPolicy = new Set([...cluster.networkPolicies.values()].map(({ meta }) => meta.namespace))
-  const ofPods = [...unfilteredPodsOf(cluster)].flatMap(([namespace, one]) =>
+  return [...unfilteredPodsOf(cluster)].flatMap(([namespace, one]) =>
     one.answer === 'unknown' && hasPolicy.has(namespace) ? one : [],
   )
+}
+
+/** The settings that let a part of the traffic pass policies that are otherwise enforced. */
+export function partlyUnfilteredOf(cluster: Cluster): readonly Unfiltered[] {
+  const ofPods = partlyUnfilteredPodsOf(cluster)
   const ofEgress = unfilteredIpv4EgressOf(cluster)
   return ofEgress === undefined ? ofPods : [...ofPods, ofEgress]
 }

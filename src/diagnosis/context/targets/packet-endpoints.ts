@@ -2,14 +2,15 @@
 
 import { explainBadIp, type Family, type Ip, isSameIp, parseEndpoint, parseIp, printIp } from '#base/ip'
 import { compareText, joinWithLimit } from '#base/text'
-import { isTerminated } from '#network/policy/evaluate/endpoint-facts'
+import { hasOnlyIpv6, isTerminated } from '#network/policy/evaluate/endpoint-facts'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
 import { nodeIps } from '#objects/model/node'
 import type { IcmpInnerPacket, PathEndpoint, PathProtocol, PathQuery } from '#objects/model/path'
 import { namedPorts, type Pod } from '#objects/model/pod'
 import { isHeadless, type Service } from '#objects/model/service'
-import { badRequest } from '../query-error'
+import { ipv4EgressInterfaceOf } from '../platform/unfiltered-traffic'
+import { badRequest, QueryError } from '../query-error'
 import { parseTarget } from './resolve-target'
 import { internetAddresses, isInternet, splitPort } from './target-syntax'
 
@@ -49,6 +50,7 @@ export function readEndpoints(cluster: Cluster, words: PathArguments): PathEndpo
   const isExternal = source.pod === undefined && source.node === undefined && parseIp(text) === undefined
   const balancers = isExternal ? ipsOf(named.service?.loadBalancerIngress.flatMap(({ ip }) => ip ?? []) ?? []) : []
   const target = { ...named, ips: [...balancers, ...named.ips] }
+  refuseEgressInterface(cluster, source, target)
   const family = familyBetween(source, target, words)
   const { port: numberOfPort, code } = portOf(target, words, port)
   const question: PathQuery = {
@@ -173,6 +175,14 @@ function serviceEnd(service: Service): Named {
   const ips = ipsOf(service.clusterIPs)
   if (ips.length === 0) throw badRequest(`${name} has no cluster IP in the input`)
   return { name, ips, service, isByName: false }
+}
+
+/** Such a packet can be sent, but no model has the interface that it leaves through. */
+function refuseEgressInterface(cluster: Cluster, { name, pod }: Named, target: Named): void {
+  if (pod === undefined || !hasOnlyIpv6(pod) || target.ips.some(({ family }) => family === 'ipv6')) return
+  if ((target.pod ?? target.service) !== undefined || ipv4EgressInterfaceOf(cluster) !== 'on') return
+  const message = `the path is unknown: ${name} sends IPv4 through a second interface of the AWS VPC CNI, which is not modeled; use portolan explain`
+  throw new QueryError('cluster.unread', message)
 }
 
 /** Picks the source's first IP family that the target also has. */

@@ -5,6 +5,7 @@ import { groupBy } from '#base/group-by'
 import type { Context } from '#diagnosis/context/context'
 import { unreadIngressPolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { mayReachBackend } from '#diagnosis/context/entrances/evaluate-entrance'
+import { doubtOfBalancer } from '#diagnosis/context/platform/own-balancer'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { type AccessTarget, accessOfAny, accessOfHosts } from '#diagnosis/dependencies/access'
 import { apiServerSources } from '#diagnosis/dependencies/api-server-sources'
@@ -23,7 +24,7 @@ import { entranceSources } from './entrance'
 export function resolvePolicy(context: Context, progress: Progress): Progress {
   const { dependency, service, results: given = [] } = progress
   const isOpen = preparedPoliciesOf(context).base.policies.length + context.gaps.length === 0 && !context.evaluatesMesh
-  const results = given.map((backend): Backend => {
+  const evaluated = given.map((backend): Backend => {
     const { endpoint, protocol, port } = backend
     if (isOpen && dependency.entrance === undefined) return { ...backend, access: { kind: 'ok' } }
     if (service !== undefined && endpoint.kind === 'entity')
@@ -45,12 +46,26 @@ export function resolvePolicy(context: Context, progress: Progress): Progress {
       : undefined
     return { ...backend, access: gap ? { kind: 'unknown', reason: gap.message } : access }
   })
+  const results = evaluated.map((backend) => withBalancerDoubt(context, backend))
   const serving = servingBackends(results)
-  const doubt = serving.map(({ access }) => access).find((one) => one?.kind === 'unknown')
+  const doubt = (serving.length > 0 ? serving : results.filter((one) => isBalancer(context, one)))
+    .map(({ access }) => access)
+    .find((one) => one?.kind === 'unknown')
   if (doubt !== undefined)
     return { ...progress, results, policyDoubt: doubt.reason, ...(doubt.fix && { policyDoubtFix: doubt.fix }) }
   const outcome = serving.every(({ access }) => access?.kind === 'denied') ? serving[0]?.access : undefined
   return { ...progress, results, ...(outcome && { outcome }) }
+}
+
+/** A call that reaches the load balancer of a Service has not reached its backends, even if no policy exists. */
+function withBalancerDoubt({ cluster }: Context, backend: Backend): Backend {
+  const { endpoint, port, access } = backend
+  const doubt = (access?.kind ?? 'ok') === 'ok' ? doubtOfBalancer(cluster, endpoint, port) : undefined
+  return doubt === undefined ? backend : { ...backend, access: { kind: 'unknown', ...doubt } }
+}
+
+function isBalancer({ cluster }: Context, { endpoint, port }: Backend): boolean {
+  return doubtOfBalancer(cluster, endpoint, port) !== undefined
 }
 
 /** The ready backends. If there are none, the others decide, because a denied client stays denied when they are ready. */

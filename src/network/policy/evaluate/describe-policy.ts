@@ -26,6 +26,7 @@ export function describeEndpoint(endpoint: Endpoint): string {
     case 'node':
       return `node ${endpoint.node.meta.name}`
     case 'address':
+      if (endpoint.isAssumed && endpoint.dnsName !== undefined) return endpoint.dnsName
       return endpoint.service === undefined
         ? `address ${printIp(endpoint.ip)}`
         : `address ${printIp(endpoint.ip)} of Service ${endpoint.service.namespace}/${endpoint.service.name}`

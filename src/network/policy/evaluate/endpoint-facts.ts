@@ -3,7 +3,7 @@ import { type Family, familyOf, type Ip, parseIp, printIp } from '#base/ip'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf, type Labels } from '#objects/model/meta'
 import { type ClusterNode, nodeIps } from '#objects/model/node'
-import type { Pod } from '#objects/model/pod'
+import { isFromManifest, type Pod } from '#objects/model/pod'
 
 export { namedPorts } from '#objects/model/pod'
 
@@ -48,6 +48,11 @@ export function addressOf(cluster: Cluster, endpoint: Endpoint, family: Family |
 export function familiesOf(cluster: Cluster, endpoint: Endpoint): readonly Family[] {
   if (endpoint.kind === 'address') return [endpoint.ip.family]
   return [...new Set(addressesOf(cluster, endpoint).map(familyOf))]
+}
+
+/** The address of a pod from a manifest is assumed, so it shows no family. */
+export function hasOnlyIpv6(pod: Pod): boolean {
+  return !isFromManifest(pod) && pod.podIPs.length > 0 && pod.podIPs.every((ip) => familyOf(ip) === 'ipv6')
 }
 
 /** The IP families that both endpoints have, the preferred one first. An endpoint without known addresses may have any. */

@@ -11,8 +11,18 @@ export type Endpoint =
   /** `namespaceLabels` describes a namespace that is not in the cluster, such as that of a hypothetical pod. */
   | { readonly kind: 'pod'; readonly pod: Pod; readonly namespaceLabels?: Labels }
   | { readonly kind: 'node'; readonly node: ClusterNode }
-  /** `dnsName` is the name that the client asked for. `service` is set for a ClusterIP that policies see before DNAT. */
-  | { readonly kind: 'address'; readonly ip: Ip; readonly dnsName?: string; readonly service?: CalledService }
+  | {
+      readonly kind: 'address'
+      readonly ip: Ip
+      /** The name that the client asked for. */
+      readonly dnsName?: string
+      /** The name that `dnsName` is an alias for. */
+      readonly canonicalName?: string
+      /** Set if the address of `dnsName` is not known, and `ip` is only some public address. */
+      readonly isAssumed?: true
+      /** Set for a ClusterIP that policies see before DNAT. */
+      readonly service?: CalledService
+    }
   /** One of Cilium's names for a group of identities: `world`, `host`, `kube-apiserver` … */
   | { readonly kind: 'entity'; readonly name: string }
 
