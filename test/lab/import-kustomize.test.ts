@@ -2,7 +2,14 @@
 
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { accessAtEachEnd, millApps, millPolicies, repositoryWith } from '../support/handwritten-mill'
+import {
+  accessAtEachEnd,
+  defaultDeny,
+  deployment,
+  millApps,
+  millPolicies,
+  repositoryWith,
+} from '../support/handwritten-mill'
 import { describeLab } from './describe-lab'
 import { useRenderTools } from './repository-fixtures'
 
@@ -45,6 +52,39 @@ describeLab('a repository with kustomizations', () => {
     expect(after).not.toContain('name: default-deny')
     expect((await mill.run('policy', 'compile', '.', '--check')).code).toBe(0)
   })
+
+  test.each([
+    ['--close', './policies'],
+    ['--close', '.'],
+    ['a typed line', './policies'],
+    ['a typed line', '.'],
+  ])(
+    'writes the policies of a namespace from %s beside the access file, for the directory %s',
+    async (way, directory) => {
+      const files = {
+        ...millApps,
+        'apps/store.yaml': deployment('store/bin'),
+        'policies/all.yaml': `${defaultDeny}---\n${defaultDeny.replace('namespace: mill', 'namespace: store')}`,
+      }
+      const mill = repositoryWith({
+        ...files,
+        'kustomization.yaml': listing(Object.keys(files)),
+        '.git/HEAD': overlays['.git/HEAD'],
+      })
+      expect((await mill.run('policy', 'import', './policies')).code).toBe(0)
+      mill.write('apps/yard.yaml', deployment('yard/crane'))
+      mill.write('kustomization.yaml', `${mill.read('kustomization.yaml')}  - apps/yard.yaml\n`)
+      const path = 'policies/portolan-access.txt'
+      if (way !== '--close') mill.write(path, `${mill.read(path)}namespace yard\n`)
+      const flags = way === '--close' ? ['--close', 'yard'] : []
+      expect(await mill.run('policy', 'compile', directory, ...flags)).toMatchObject({ code: 0 })
+      expect(Object.keys(mill.tree()).filter((file) => !/^(?:apps|policies|\.git)\//.test(file))).toEqual([
+        'kustomization.yaml',
+      ])
+      expect(mill.read(path)).toContain('namespace yard')
+      expect(render(mill, '.')).toMatch(/name: \S*default-deny-ingress\n +namespace: yard/)
+    },
+  )
 
   test('keeps the policies of a shared base byte for byte', async () => {
     const files = { ...millApps, ...millPolicies }

@@ -97,7 +97,7 @@ export type PlainDirectory = Pick<
   | 'isOwnCluster'
 > & {
   readonly isOnly?: boolean
-  /** The folder of the access file that has the namespace's line. It is empty or ends with a slash. */
+  /** The folder of the access file that has the namespace's line, or that gets it. It is empty or ends with a slash. */
   readonly accessFolder?: string | undefined
 }
 

@@ -81,12 +81,17 @@ export function homeOf(
   { directory, entryPoints }: GroupedRepository,
   slot: Slot,
   policies: readonly PlacedPolicy[],
+  besideLines: string | undefined,
 ): Home {
   const folders = new Set(
     policies.flatMap((policy) => (policy.slot === slot ? dirname(policy.object.origin.file) : [])),
   )
   const isNewDirectory = !entryPoints.some(({ isRelated }) => isRelated)
-  const wanted = [...(folders.size === 1 ? folders : []), ...(isNewDirectory ? [directory] : [])]
+  const wanted = [
+    ...(folders.size === 1 ? folders : []),
+    ...(besideLines === undefined ? [] : [besideLines]),
+    ...(isNewDirectory ? [directory] : []),
+  ]
   const folder = wanted.find((path) => slot.kind === 'kustomization' && isWithin(slot.directory, path))
   const path = slot.kind === 'chart' ? join(slot.directory, 'templates') : (folder ?? slot.directory)
   return {

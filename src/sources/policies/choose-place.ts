@@ -20,18 +20,20 @@ type PlaceOptions = {
   /** The slots of the namespace that no other deployment shares. */
   readonly slots: readonly Slot[]
   readonly contents: NamespaceContents
+  /** The first policies of a namespace go beside its lines, if the kustomization of their slot can list that directory. */
+  readonly wanted: string | undefined
 }
 
 export function choosePlace(
   repository: GroupedRepository,
-  { cluster, slots, contents }: PlaceOptions,
+  { cluster, slots, contents, wanted }: PlaceOptions,
   scope: NamespaceScope,
 ): PlaceOfPolicies {
   const parent = cluster?.directory ?? repository.root
   const placeIn = (slot: Slot, pieces: readonly Piece[]): PlaceOfPolicies => ({
     slot,
     pieces,
-    home: homeOf(repository, slot, contents.policies),
+    home: homeOf(repository, slot, contents.policies, wanted),
   })
   const existing = repository.ownPiecesIn(parent).find(({ slots: [top] }) => top.namespace === scope.namespace)
   if (existing !== undefined) return placeIn(existing.slots[0], [existing])

@@ -32,8 +32,13 @@ export type DecisionsFinder = {
   /** The file that gets new decisions: the nearest one that exists and is not shared, or else a new one. */
   readonly nearest: (search: DecisionsSearch) => StoredFile
   readonly all: (foreignDirectories: readonly string[]) => readonly StoreEntry[]
-  /** The folder of the access file that has a namespace's line, relative to the directory. It is empty or ends with a slash. */
-  readonly folderWithLine: (namespace: string) => string | undefined
+  /**
+   * The folder of the access file that has a namespace's line, or that gets it as the one file of several namespaces.
+   * It is relative to the directory, and is empty or ends with a slash.
+   */
+  readonly folderOfLines: (namespace: string) => string | undefined
+  /** The same as a path. The access file of the directory itself also gets each new namespace. */
+  readonly directoryOfLines: (namespace: string) => string | undefined
   readonly atRoot: () => StoredFile
   /** True for a file that does not exist yet, although it can have a text. */
   readonly isDraft: (file: StoredFile) => boolean
@@ -85,6 +90,13 @@ export async function openDecisions(
     getOrAdd(listings, folder, () =>
       isWithin(root, folder) ? listDecisionFiles(join(root, relative(root, folder)), boundary) : [],
     )
+  // The command reports a broken file when it reads the lines.
+  const namespacesAt = (path: string): readonly string[] =>
+    undefinedOnError(() => parseAccessOf(read(path)))?.namespaces ?? []
+  const isAtRoot = (path: string): boolean => resolve(path) === resolve(rootPath)
+  const pathOfLines = (namespace: string): string | undefined =>
+    below.find((path) => namespacesAt(path).includes(namespace)) ??
+    below.find((path) => below.length === 1 && !isAtRoot(path) && namespacesAt(path).length > 1)
   return {
     inheritedBy(used, foreignDirectories) {
       const paths = [...new Set(used.flatMap(directoriesOf))]
@@ -95,10 +107,13 @@ export async function openDecisions(
         misnamed: paths.filter(isMisnamedDecisionsFile),
       }
     },
-    folderWithLine(namespace) {
-      // The command reports a broken file when it reads the lines.
-      const path = below.find((one) => undefinedOnError(() => parseAccessOf(read(one)))?.namespaces.includes(namespace))
+    folderOfLines(namespace) {
+      const path = pathOfLines(namespace)
       return path && directoryOf(relative(directory, path))
+    },
+    directoryOfLines(namespace) {
+      const path = pathOfLines(namespace) ?? below.find((one) => isAtRoot(one) && namespacesAt(one).length > 0)
+      return path && dirname(path)
     },
     atRoot: () => drafts.get(rootPath) ?? read(rootPath),
     isDraft: ({ path }) => drafts.has(path),

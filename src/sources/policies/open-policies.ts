@@ -140,7 +140,7 @@ export async function openPolicies(
   })
   const render = (namespace: string, candidate: number): ReturnType<typeof renderNamespace> =>
     getOrAdd(renderings, `${namespace} ${candidate}`, () =>
-      renderNamespace(opened.repository, scopeOf(namespace, candidate)),
+      renderNamespace(opened.repository, scopeOf(namespace, candidate), opened.decisions.directoryOfLines(namespace)),
     )
   const ambiguityOf = (namespace: string): Ambiguity | undefined => render(namespace, 0).ambiguity
   const views = new Map<string, OpenedNamespace>()
@@ -295,7 +295,7 @@ function readView(
     }
   }
   if (plain instanceof Failure) throw plain
-  const accessFolder = opened.decisions.folderWithLine(scope.namespace)
+  const accessFolder = opened.decisions.folderOfLines(scope.namespace)
   const input = { ...common, ...plain, directory: given, rendering: { ...found, ...scope, parse, accessFolder } }
   const { home, fallbacks } = placesOfDecisions(scope.namespace, input)
   const inDirectory = (folder: string): string => join(given, folder)

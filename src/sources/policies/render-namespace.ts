@@ -72,6 +72,7 @@ type SharerOf = (path: string) => string | undefined
 export function renderNamespace(
   repository: GroupedRepository,
   scope: NamespaceScope,
+  directoryOfLines?: string,
 ): (RenderedNamespace | PlainDirectory) & Omit<ChoiceDoubts, 'doubts'> & OtherClusters {
   const choice = chooseDeployments(repository, scope)
   const { taken, beside, possible } = choice
@@ -112,7 +113,7 @@ export function renderNamespace(
   const isPlain = !hasRivals && isAppliedAsItIs(repository) && holding.every((piece) => isSimple(repository, piece))
   if (isPlain || (isWithin(ownDirectoryOf(repository.root), repository.directory) && holding.length === 0))
     return { ...common, ...limits }
-  return { ...renderPieces(repository, choice, scope, common), ...limits }
+  return { ...renderPieces(repository, choice, scope, common, directoryOfLines), ...limits }
 }
 
 /** The directories that only other versions of the namespace use, such as the overlay of another cluster. */
@@ -143,6 +144,7 @@ function renderPieces(
   choice: DeploymentSelection,
   scope: NamespaceScope,
   common: PlainDirectory,
+  directoryOfLines: string | undefined,
 ): RenderedNamespace {
   const cluster = clusterOf(repository, choice)
   const atRoot = repository.ownPiecesIn(repository.root)
@@ -158,7 +160,8 @@ function renderPieces(
   const skipped = policies.flatMap((policy) => doubtPlainFile(policy, scope) ?? [])
   const contents = { pieces: writablePieces(repository, choice, scope), policies: ours }
   const slots = fittingSlots(repository, contents, scope).filter((one) => !sharerOf(one.kustomization ?? one.directory))
-  const { slot, home, pieces: withHome } = choosePlace(repository, { cluster, slots, contents }, scope)
+  const wanted = ours.length === 0 && directoryOfLines && !sharerOf(directoryOfLines) ? directoryOfLines : undefined
+  const { slot, home, pieces: withHome } = choosePlace(repository, { cluster, slots, contents, wanted }, scope)
   const files = new Map<string, string>()
   // A policy that loses its last rule is deleted, and so taken out of the kustomization that lists it.
   const listing = ours.flatMap((policy) => (policy.lock === undefined && policy.slot?.kustomization) || [])
