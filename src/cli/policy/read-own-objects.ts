@@ -1,23 +1,32 @@
 /** Reads the manifests of the reviewed directory as the cluster, for a review that has neither a record nor other objects. */
 
 import { badArgument } from '#base/failure'
+import { shellCommand } from '#base/shell-command'
 import { isDirectory } from '#sources/optional-files'
+import { findRoot } from '#sources/policies/find-root'
 import { pairTrees, pathsInBase } from '#sources/policies/pair-trees'
 import { readFrom } from '#sources/read-from'
 import type { ReadOptions } from '#sources/read-text'
-import { basename, resolve } from '#system/paths'
+import { basename, relative, resolve } from '#system/paths'
 import type { LoadedObjects } from '../input/read-inputs-objects'
 
-type Flags = Pick<ReadOptions, 'charts' | 'download' | 'values'> & { readonly base?: string }
+type Flags = Pick<ReadOptions, 'charts' | 'download' | 'values'> & {
+  readonly base?: string
+  readonly namespace?: string | undefined
+  readonly allNamespaces?: boolean
+}
 
 /**
  * Reads the cluster's objects from the repository itself.
  * For a change, the objects are those of its base. `doubts` name what was left out.
+ * With `namesRoot`, the error for a directory without workloads has the review of the repository around it.
  */
 export async function readOwnObjects(
   directory: string,
-  { base, charts, download, values }: Flags,
+  flags: Flags,
+  { namesRoot = false } = {},
 ): Promise<{ readonly objects: LoadedObjects; readonly doubts: readonly string[] }> {
+  const { base, charts, download, values } = flags
   const trees = base === undefined ? undefined : await pairTrees(base, directory)
   const path = trees?.base.directory ?? directory
   if (!isDirectory(path))
@@ -41,10 +50,29 @@ export async function readOwnObjects(
         `the review needs the workloads that the policies select, and the directory '${path}' has no manifest of a Deployment or another workload`,
         ...doubts,
         ...[...cluster.gaps.keys()].slice(0, 3),
+        ...(namesRoot ? await adviceOnRoot(directory, flags) : []),
         'To read the workloads from your cluster, add --context NAME.',
         'To read them from manifests in another directory, add --from PATH.',
         'To review recorded traffic, add --broker or --flows FILE.',
       ].join('\n'),
     )
   return { objects: { cluster, findings, namespace: 'default' }, doubts }
+}
+
+async function adviceOnRoot(directory: string, flags: Flags): Promise<readonly string[]> {
+  const top = await findRoot(directory)
+  if (relative(top, directory) === '') return []
+  const root = relative('.', top) || '.'
+  const base = flags.base && (await findRoot(flags.base))
+  const hasWorkloads = await readOwnObjects(root, { ...flags, ...(base && { base }) }).then(
+    () => true,
+    () => false,
+  )
+  const command = [
+    shellCommand`portolan policy review ${root}`,
+    flags.allNamespaces ? ' -A' : '',
+    flags.namespace === undefined ? '' : shellCommand` -n ${flags.namespace}`,
+    base ? shellCommand` --base ${base}` : '',
+  ].join('')
+  return hasWorkloads ? [`The repository around it has workloads. To review that, run: ${command}`] : []
 }
