@@ -1,6 +1,6 @@
 /** Turns the arguments of `policy allow`, `block`, `remove` and `compile` into a function of the directory's files. */
 
-import { badArgument } from '#base/failure'
+import { badArgument, undefinedOnError } from '#base/failure'
 import { isGlob } from '#base/glob'
 import { withServiceWord } from '#policies/check/resolve-ends'
 import type { TypedConnection } from '#policies/check/verdict'
@@ -12,10 +12,12 @@ import { closeNamespaces } from '#policies/source/close-namespace'
 import { compileSource } from '#policies/source/compile-source'
 import type { LinesOutcome } from '#policies/source/lines-report'
 import type { LinesSetting } from '#policies/source/lines-setting'
-import { removeConnection, removeWorkload } from '#policies/source/remove-lines'
-import type { Renaming } from '#policies/source/rename-workload'
+import { removeConnection, removeRowSet, removeWorkload } from '#policies/source/remove-lines'
 import { renameWorkloads } from '#policies/source/rename-workload'
+import type { Renaming } from '#policies/source/selected-workload'
 import { setLines } from '#policies/source/set-lines'
+import type { Row } from '#policies/store/lines/row'
+import { parseRow } from '#policies/store/lines/row'
 import type { WorkloadEnd } from '#policies/store/lines/workload-line'
 import type { Workspace } from '#policies/store/workspace'
 import type { LinesAction } from '#policies/words/lay-out-lines'
@@ -42,6 +44,8 @@ export function commandOfAction(action: LinesAction, reason: string | undefined)
       }
     }
     case 'remove': {
+      const row = parseImportedForm(action.connection)
+      if (row !== undefined) return { run: (workspace, setting) => removeRowSet(workspace, row, setting) }
       const pattern = parseConnectionOf(action.kind, action.connection)
       return { run: (workspace, setting) => removeConnection(workspace, pattern, setting) }
     }
@@ -66,6 +70,13 @@ function parseConnectionOf(command: string, connection: TypedConnection): Patter
       `write the client and the server without an arrow, as in: portolan policy ${command} shop/web shop/api:8080`,
     )
   return parsePattern(`${connection[0]} -> ${withServiceWord(connection[1])}`, 'the connection')
+}
+
+/** Returns undefined unless the connection has a form that a line can have, and no pattern. */
+function parseImportedForm(connection: TypedConnection): Row | undefined {
+  const isPattern = undefinedOnError(() => parseConnectionOf('remove', connection)) !== undefined
+  if (isPattern || connection.some((end) => /[|#]/.test(end))) return undefined
+  return undefinedOnError(() => parseRow('deny', `${connection.join(' -> ')} | by=adopted`, '').row)
 }
 
 function parseRenaming(text: string): Renaming {

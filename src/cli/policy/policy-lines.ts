@@ -48,6 +48,7 @@ ${endsHelp}
 It deletes the allow, wait and deny lines of that connection at both ends, with
 their rules. Without a port, it takes every port. To keep a connection from
 being allowed again, run policy block instead.
+It also takes the ends and the ports of an imported line, as the file has them.
 With status 1, another line or a policy of your own still allows it.
 
 --workload takes the place of CLIENT and SERVER. Run it once the pods of a

@@ -15,7 +15,7 @@ import { whyUnwritable } from './choose-patterns'
 import { declaredCallsOf } from './declared-calls'
 import { addressesOfCluster, platformLineOf, workloadFinderOf } from './describe-cluster'
 import { permitsOfPattern } from './permits-of-pattern'
-import { findSelectedWorkloads } from './selected-workloads'
+import { findSelectedWorkloads, workloadPodsOf } from './selected-workloads'
 import { convertNamespaces } from './store-access'
 
 import { storedLinesOf } from './stored-lines'
@@ -37,6 +37,11 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
       platformOf: (namespace) => platformLineOf(viewOf(assessment, namespace)),
       findWorkloads: workloadFinderOf(assessment),
       findSelected: (pods) => findSelectedWorkloads(assessment, pods),
+      pods: () => workloadPodsOf(inventory),
+      labelsOfNamespace(namespace) {
+        const meta = assessment.context.cluster.namespaces.get(namespace)?.meta
+        return meta?.assumed.includes('*') ? undefined : meta?.labels
+      },
       declaredCallsOf: (namespace) => declaredCallsOf(assessment, namespace),
       addresses: () => addressesOfCluster(assessment),
       problemOfEnd: (end) => (inventory.byKey.size === 0 ? undefined : problemOfEnd(populationOf(assessment), end)),

@@ -1,6 +1,6 @@
 /** The result of `policy compile`, `policy allow` and `policy block`, as one serializable value. */
 
-import type { FilesVerdict, LineDoubt, LineNote, RuleChanges } from '#policies/check/verdict'
+import type { FilesVerdict, LineDoubt, LineNote, RuleChanges, TypedConnection } from '#policies/check/verdict'
 import { filesWithLostComments } from '#policies/print/own-notes'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -31,6 +31,10 @@ export type LineWarning =
   | { readonly kind: 'dns-assumed'; readonly paths: readonly string[] }
   /** The lines of a renamed workload stay for its old pods. */
   | { readonly kind: 'former-stays'; readonly workload: string }
+  /** This part of a line has the removed workload or connection, and can have other pods or ports too. It makes the status `not-ready`. */
+  | { readonly kind: 'line-stays'; readonly connection: TypedConnection }
+  /** A selector may miss the successor, and may have had the former workload. It makes the status `unknown`. */
+  | ({ readonly kind: 'selector-unchecked' } & Readonly<Record<'line' | 'selector' | 'former' | 'successor', string>>)
   /** A setting declares this call, and no line can allow it. */
   | { readonly kind: 'call-refused'; readonly call: string; readonly problem: string }
   /** These had no rule left. */

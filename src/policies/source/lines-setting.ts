@@ -1,5 +1,7 @@
 /** What a command on the lines gets from its caller. Objects are read only if the files do not decide it. */
 
+import type { KnownPod } from '#flows/directory'
+import type { Labels } from '#objects/model/meta'
 import type { SelectedPods } from '#policies/access/access'
 import { checkFiles } from '#policies/check/check-files'
 import type { ObjectFacts } from '#policies/check/known-ends'
@@ -27,11 +29,18 @@ export type KnownObjects = (workspace: Workspace) => KnownCluster
 /** `isWhole` is false if some of its pods have other labels. */
 export type SelectedWorkload = { readonly workload: WorkloadLine; readonly isWhole: boolean }
 
+/** `kind` and `name` are those of its workload. */
+export type WorkloadPod = Pick<WorkloadLine, 'namespace' | 'kind' | 'name'> & Pick<KnownPod, 'labels' | 'ports'>
+
 /** Everything that a write learns from a cluster. */
 export type KnownCluster = ObjectFacts & {
   readonly findWorkloads: WorkloadFinder
   /** Returns the workloads that have a pod with these labels. */
   readonly findSelected: (pods: SelectedPods) => readonly SelectedWorkload[]
+  /** Returns the running pods and the pod templates, without those on the host network. */
+  readonly pods: () => readonly WorkloadPod[]
+  /** Returns undefined if the input lacks the Namespace object. */
+  readonly labelsOfNamespace: (namespace: string) => Labels | undefined
   /** Returns the calls with an end in a namespace that a setting declares, and that the user has not denied. */
   readonly declaredCallsOf: (namespace: string) => readonly Pattern[]
   readonly addresses: () => Pick<PlatformLine, 'nodes' | 'apiServers'>

@@ -1,61 +1,164 @@
 /** `policy remove`: undoes `policy allow` or `policy block`, or deletes every line of a workload. */
 
 import { didYouMean } from '#base/closest-name'
+import { distinctValues } from '#base/distinct-values'
+import { printRef } from '#base/finding'
 import { badRequest } from '#diagnosis/context/query-error'
+import { accessIn, allPorts } from '#policies/access/access'
+import { findLeaks, placeOfRule } from '#policies/check/find-leaks'
+import type { RuleAdmits, TypedConnection } from '#policies/check/verdict'
 import type { Pattern } from '#policies/patterns/pattern'
 import { printEnd } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
+import { compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { ownFilesOf } from '#policies/store/decision-store'
-import type { WorkloadEnd } from '#policies/store/lines/workload-line'
+import { splitVerb } from '#policies/store/line-fields'
+import type { EndWord } from '#policies/store/lines/end-word'
+import type { Row } from '#policies/store/lines/row'
+import { isStatedRow, rowOfPattern, workloadEndsOf } from '#policies/store/lines/row'
+import type { WorkloadEnd, WorkloadLine } from '#policies/store/lines/workload-line'
 import { workloadsAt } from '#policies/store/lines/workload-line'
-import { workloadsOfStore } from '#policies/store/relate-ends'
+import { contextOfStore, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import { compileSource } from './compile-source'
 import { withoutEmptiedPolicies } from './delete-emptied'
-import type { LinesOutcome } from './lines-report'
+import { withDroppedWorkloads } from './dropped-workloads'
+import type { LinesOutcome, LinesReport, LineWarning } from './lines-report'
+import { emptyReport } from './lines-report'
 import type { LinesSetting } from './lines-setting'
+import type { PodsInput } from './match-pods'
+import { findWorkloadLines, podsInputOf } from './match-pods'
 import { compiledWorkspaceOf } from './reject-uncompiled'
 import { resolutionOf, resolveArguments } from './resolve-lines'
+import type { RowSet } from './selected-connection'
+import { endsOfWord, withoutConnection } from './selected-connection'
+import { matchRemoved } from './selected-workload'
 import { changedLinesOf, setLines } from './set-lines'
+import type { EditedRows } from './workload-rows'
 import { withoutWorkload } from './workload-rows'
 
 export function removeConnection(given: Workspace, typed: Pattern, setting: LinesSetting): LinesOutcome {
   const pattern = resolveArguments(given, typed, setting)
-  const { report, edited } = setLines(given, { verb: 'none', pattern, isUndo: true }, setting)
-  const { workspace, warnings } = withoutEmptiedPolicies(given, edited.workspace)
-  return {
-    report: { ...report, warnings: [...resolutionOf(typed, pattern), ...report.warnings, ...warnings] },
-    edited: editedSince(given, workspace),
+  const choice = { verb: 'none', pattern, isUndo: true } as const
+  const named = setLines(given, choice, setting)
+  const { workspace } = named.edited
+  // The lines that are left can have the same pods and ports in the form of an imported rule.
+  const input = podsInputOf(withDroppedWorkloads(workspace, given), setting)
+  const isLeft = (row: Row): boolean => row.verb !== 'deny' && !isStatedRow(row) && !row.fields.has('lookups')
+  const files = ownFilesOf(storeOf(workspace))
+  const edits = files.map((file) => withoutConnection(input, file, rowOfPattern('deny', pattern, new Map()), isLeft))
+  const finish = ({ report, edited }: LinesOutcome): LinesOutcome => {
+    const warnings = [...resolutionOf(typed, pattern), ...report.warnings]
+    return finishRemoval(given, edited.workspace, { ...report, warnings }, edits)
   }
+  if (edits.every(({ file }) => files.includes(file))) return finish(named)
+  const compiled = compileEdits(compiledWorkspaceOf(workspace, setting), edits, setting, false)
+  if (compiled.isRefused) return refusalOf(given, compiled.report)
+  const { report, edited } = setLines(withDroppedWorkloads(compiled.workspace, given), choice, setting)
+  return finish({ report: { ...report, ...changedLinesOf(given, edited.workspace) }, edited })
+}
+
+/** Removes a connection that no pattern has, such as one with the labels of a namespace or the name of a port. */
+export function removeRowSet(given: Workspace, typed: Row, setting: LinesSetting): LinesOutcome {
+  const before = compiledWorkspaceOf(given, setting)
+  const input = podsInputOf(before, setting)
+  for (const end of workloadEndsOf(typed)) if (findWorkloadLines(input, end).length === 0) requireWorkload(before, end)
+  const files = ownFilesOf(storeOf(before))
+  const edits = files.map((file) => withoutConnection(input, file, typed, () => true))
+  const { report, workspace, isRefused } = edits.every(({ file }) => files.includes(file))
+    ? { report: emptyReport, workspace: given, isRefused: false }
+    : compileEdits(before, edits, setting, true)
+  if (isRefused) return refusalOf(given, report)
+  const changed = changedLinesOf(given, workspace)
+  // Without its denial, a connection may work or fail, as the other lines say.
+  const isLifted = changed.removedLines.some((line) => splitVerb(line).verb === 'deny')
+  const admitting = isLifted ? [] : findAdmittingRules(input, withDroppedWorkloads(workspace, before), typed)
+  const conflicts = [...report.conflicts, ...admitting]
+  const status = conflicts.length > 0 ? 'not-ready' : report.status
+  return finishRemoval(given, workspace, { ...report, ...changed, status, conflicts, opened: [], closed: [] }, edits)
 }
 
 export function removeWorkload(given: Workspace, workload: WorkloadEnd, setting: LinesSetting): LinesOutcome {
-  const compiled = compiledWorkspaceOf(given, setting)
-  const lines = requireWorkload(compiled, workload)
-  const typed = withStoredFiles(
-    compiled,
-    ownFilesOf(storeOf(compiled)).map((file) => withoutWorkload(file, workload)),
-  )
-  // No later choice can restore the calls of a workload that is gone, so they need no `ask` lines.
-  const { report, edited } = compileSource(typed, setting, { storesRemovals: false })
-  const { workspace, warnings } = withoutEmptiedPolicies(given, edited.workspace, lines)
-  return {
-    report: {
-      ...report,
-      ...changedLinesOf(compiled, workspace),
-      closed: [],
-      warnings: [...report.warnings, ...warnings],
-    },
-    edited: editedSince(given, workspace),
+  const before = compiledWorkspaceOf(given, setting)
+  const lines = requireWorkload(before, workload)
+  const input = podsInputOf(before, setting)
+  const selection = {
+    selectors: lines.flatMap(({ selectors }) => selectors),
+    match: (word: EndWord) => matchRemoved(input, word, lines),
   }
+  const edits = ownFilesOf(storeOf(before)).map((file) => withoutWorkload(file, workload, selection))
+  // No later choice can restore the calls of a workload that is gone, so they need no `ask` lines.
+  const { report, workspace, isRefused } = compileEdits(before, edits, setting, false)
+  if (isRefused) return refusalOf(given, report)
+  const changed = { ...report, ...changedLinesOf(before, workspace), opened: [], closed: [] }
+  return finishRemoval(given, workspace, changed, edits, lines)
 }
 
 /** Returns the `workload` lines of a name. It throws if no access file has one. */
-export function requireWorkload(workspace: Workspace, workload: WorkloadEnd): ReturnType<typeof workloadsAt> {
+export function requireWorkload(workspace: Workspace, workload: WorkloadEnd): readonly WorkloadLine[] {
   const table = workloadsOfStore(storeOf(workspace))
   const lines = workloadsAt(table, workload)
   if (lines.length > 0) return lines
   const name = printEnd(workload)
-  throw badRequest(`no access file has the workload ${name}${didYouMean(name, table.keys()) ?? ''}`)
+  const advice = `If lines select it only by labels, add the line "workload ${name} Deployment app=${workload.name}" with its kind and labels.`
+  throw badRequest(`no access file has the workload ${name}${didYouMean(name, table.keys()) ?? ''}\n${advice}`)
+}
+
+function compileEdits(
+  before: Workspace,
+  edits: readonly EditedRows[],
+  setting: LinesSetting,
+  storesRemovals: boolean,
+): { readonly report: LinesReport; readonly workspace: Workspace; readonly isRefused: boolean } {
+  const files = edits.map(({ file }) => file)
+  const typed = withStoredFiles(before, files)
+  const { report, edited } = compileSource(typed, setting, { storesRemovals })
+  // The compiler writes no rule that violates a guarantee, and then the edited lines must not be stored either.
+  const isRefused = edited.workspace === typed && report.conflicts.some(({ kind }) => kind === 'guarantee')
+  return { report, workspace: edited.workspace, isRefused }
+}
+
+function refusalOf(given: Workspace, report: LinesReport): LinesOutcome {
+  return { report, edited: editedSince(given, given) }
+}
+
+function finishRemoval(
+  given: Workspace,
+  after: Workspace,
+  report: LinesReport,
+  edits: readonly EditedRows[],
+  removed: readonly WorkloadLine[] = [],
+): LinesOutcome {
+  const { workspace, warnings } = withoutEmptiedPolicies(given, after, removed)
+  const staying = distinctValues(
+    edits
+      .flatMap((edit) => edit.staying)
+      .filter(({ verb }) => verb !== 'deny')
+      .map((row): LineWarning => ({ kind: 'line-stays', connection: connectionOf(row) })),
+  )
+  const status = staying.length > 0 ? 'not-ready' : report.status
+  return {
+    report: { ...report, status, warnings: [...staying, ...report.warnings, ...warnings] },
+    edited: editedSince(given, workspace),
+  }
+}
+
+function connectionOf({ clients, servers, ports }: RowSet): TypedConnection {
+  const print = (words: readonly EndWord[]): string => words.map(({ text }) => text).join(' or ')
+  return [print(clients), `${print(servers)}${ports === undefined ? '' : `:${ports.text}`}`]
+}
+
+function findAdmittingRules(input: PodsInput, workspace: Workspace, typed: RowSet): readonly RuleAdmits[] {
+  const context = contextOfStore(storeOf(input.workspace), compiledNamespacesOf(workspace)[0]?.target.platform)
+  const clients = typed.clients.flatMap((word) => endsOfWord(input, context, word, 'client'))
+  const servers = typed.servers.flatMap((word) => endsOfWord(input, context, word, 'server'))
+  const conflicts = accessIn({ clients, servers, ports: typed.ports?.list ?? [allPorts] })
+    .flatMap((access) => findLeaks(workspace, access, () => false))
+    .flatMap(({ rules, isCertain }) => (isCertain ? rules : []))
+    .map(({ rule, line }): RuleAdmits => {
+      const [policy, place] = [printRef(rule.policy), placeOfRule(workspace, rule)]
+      return { kind: 'rule-admits', connection: connectionOf(typed), policy, place, line, isCertain: true }
+    })
+  return distinctValues(conflicts)
 }

@@ -1,5 +1,6 @@
 /** `policy compile --rename`: gives a renamed or moved workload the lines of its former name. Those stay, because the old pods still run. */
 
+import { distinctValues } from '#base/distinct-values'
 import { matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
@@ -9,23 +10,26 @@ import { editedSince } from '#policies/reconcile/edited-since'
 import type { StoredFile } from '#policies/store/decision-store'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import type { Row } from '#policies/store/lines/row'
-import { printRow } from '#policies/store/lines/row'
-import type { WorkloadEnd } from '#policies/store/lines/workload-line'
+import { printRow, printRowSet } from '#policies/store/lines/row'
 import type { Workspace } from '#policies/store/workspace'
 import { accessFileOf, isConverted, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { compileSource } from './compile-source'
-import type { LinesOutcome } from './lines-report'
+import type { LinesOutcome, LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
+import type { PodsInput } from './match-pods'
+import { podsInputOf } from './match-pods'
 import { compiledWorkspaceOf } from './reject-uncompiled'
 import { requireWorkload } from './remove-lines'
+import type { Renaming } from './selected-workload'
+import { namedRowsOf } from './selected-workload'
 import { changedLinesOf } from './set-lines'
-import { renamedRowsOf, rowsNaming, withRenamedGuarantees } from './workload-rows'
-
-export type Renaming = { readonly former: WorkloadEnd; readonly successor: WorkloadEnd }
+import { renamedRowsOf, withAddedLines, withRenamedGuarantees } from './workload-rows'
 
 export function renameWorkloads(given: Workspace, renamings: readonly Renaming[], setting: LinesSetting): LinesOutcome {
   const compiled = compiledWorkspaceOf(given, setting)
-  const typed = renamings.reduce(withSuccessor, compiled)
+  const input = podsInputOf(compiled, setting)
+  const typed = renamings.reduce((workspace, renaming) => withSuccessor(input, workspace, renaming), compiled)
+  const doubts = renamings.flatMap((renaming) => doubtsOfRenaming(input, renaming))
   const { report, edited } = compileSource(typed, setting)
   // The compiler writes no rule that violates a guarantee, and then the typed lines must not be stored either.
   if (edited.workspace === typed && report.status === 'not-ready') return { report, edited: editedSince(given, given) }
@@ -34,21 +38,42 @@ export function renameWorkloads(given: Workspace, renamings: readonly Renaming[]
     report: {
       ...report,
       ...changedLinesOf(compiled, edited.workspace),
+      status: report.status === 'ready' && doubts.length > 0 ? 'unknown' : report.status,
       opened: [],
-      warnings: [...report.warnings, ...kept],
+      warnings: [...doubts, ...report.warnings, ...kept],
     },
     edited: editedSince(given, edited.workspace),
   }
 }
 
-function withSuccessor(workspace: Workspace, { former, successor }: Renaming): Workspace {
+function doubtsOfRenaming(input: PodsInput, renaming: Renaming): readonly LineWarning[] {
+  const [former, successor] = [printEnd(renaming.former), printEnd(renaming.successor)]
+  const doubts = ownFilesOf(storeOf(input.workspace))
+    .flatMap((file) => parseAccessOf(file).rows)
+    .flatMap(({ row }) =>
+      namedRowsOf(input, row, renaming).doubtful.map(
+        ({ text }): LineWarning => ({
+          kind: 'selector-unchecked',
+          line: printRowSet(row),
+          selector: text,
+          former,
+          successor,
+        }),
+      ),
+    )
+  return distinctValues(doubts)
+}
+
+function withSuccessor(input: PodsInput, workspace: Workspace, renaming: Renaming): Workspace {
+  const { former, successor } = renaming
   requireWorkload(workspace, former)
   if (printEnd(former) === printEnd(successor)) throw badRequest(`--rename has ${printEnd(former)} at both sides`)
   const files = ownFilesOf(storeOf(workspace))
   const home = isConverted(workspace, successor.namespace) ? accessFileOf(workspace, successor.namespace) : undefined
   const copies = files.flatMap((file) =>
-    rowsNaming(file, former)
-      .flatMap(({ row }) => renamedRowsOf(row, former, successor))
+    parseAccessOf(file)
+      .rows.flatMap(({ row }) => [row, ...namedRowsOf(input, row, renaming).rows])
+      .flatMap((row) => renamedRowsOf(row, former, successor))
       .flatMap((row) => {
         const isShared = parseAccessOf(file).namespaces.length === 0
         const targets = isShared
@@ -61,9 +86,7 @@ function withSuccessor(workspace: Workspace, { former, successor }: Renaming): W
   const edited = files.map((file) => {
     const stored = new Set(parseAccessOf(file).rows.map(({ row }) => printRow(row)))
     const added = [...new Set(byPath.get(file.path)?.map(({ text }) => text))].filter((text) => !stored.has(text))
-    const newline = file.access?.includes('\r\n') ? '\r\n' : '\n'
-    const access = added.length === 0 ? file.access : [file.access, ...added, ''].join(newline)
-    return withRenamedGuarantees({ ...file, access }, former, successor)
+    return withRenamedGuarantees(withAddedLines(file, added), former, successor)
   })
   return withStoredFiles(workspace, edited)
 }

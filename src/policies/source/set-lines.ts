@@ -19,6 +19,7 @@ import { isConverted, policiesInFiles, storeOf } from '#policies/store/workspace
 import { allowLines } from './allow-lines'
 import { completePlatforms } from './complete-platform'
 import { convertNamespaces, olderNamespacesAmong } from './convert-files'
+import { withDroppedWorkloads } from './dropped-workloads'
 import type { LinesOutcome, LinesReport } from './lines-report'
 import { reportOf, warningsOfWrite } from './lines-report'
 import type { LinesSetting } from './lines-setting'
@@ -52,7 +53,7 @@ export function setLines(given: Workspace, typed: LinesChoice, setting: LinesSet
   const claim = isLifted
     ? ({ kind: 'directory', namespaces: [] } as const)
     : ({ kind, pattern, address, former: converted } as const)
-  const verdict = verdictOf(setting, workspace, claim)
+  const verdict = verdictOf(setting, verb === 'none' ? withDroppedWorkloads(workspace, converted) : workspace, claim)
   rejectEvadedGuarantee(verdict)
   const warnings = [
     ...resolutionOf(typed.pattern, pattern),

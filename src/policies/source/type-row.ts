@@ -19,6 +19,7 @@ import { rewriteNamespace } from '#policies/write/rewrite-namespace'
 import { defineWords } from './define-words'
 import type { LinesReport } from './lines-report'
 import type { LinesSetting } from './lines-setting'
+import { withAddedLines } from './workload-rows'
 import type { NamespaceWrite } from './write-lines'
 import { convertedNamespaceOf } from './write-lines'
 
@@ -35,10 +36,7 @@ export function withRow(
   const text = printRow(row)
   const isSame = (stored: StoredRow): boolean =>
     stored.row.verb === row.verb && printRowSet(stored.row) === printRowSet(row)
-  const files = filesOfNamespaces(workspace, namespaces).map((file) => {
-    const newline = file.access?.includes('\r\n') ? '\r\n' : '\n'
-    return { ...file, access: [file.access, text, ''].join(newline) }
-  })
+  const files = filesOfNamespaces(workspace, namespaces).map((file) => withAddedLines(file, [text]))
   // The line is not in the user's file yet, so a mistake is that of the command.
   return defineWords(withStoredFiles(workspace, files), (stored) => isSame(stored) && printRowSet(row), setting)
 }

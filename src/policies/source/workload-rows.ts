@@ -1,5 +1,6 @@
 /** Edits the text of the lines that name one workload, as a person would. */
 
+import type { AccessEnd } from '#policies/access/access'
 import { printEnd } from '#policies/patterns/pattern'
 import type { StoredRow } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
@@ -11,6 +12,16 @@ import { wordOfPattern } from '#policies/store/lines/end-word'
 import type { Row } from '#policies/store/lines/row'
 import { printRow } from '#policies/store/lines/row'
 import type { WorkloadEnd } from '#policies/store/lines/workload-line'
+import type { Match } from './match-pods'
+import { splitWords } from './split-words'
+
+/** `staying` are the parts of lines that have what was to be removed, and that no exact edit can take out. */
+export type EditedRows = { readonly file: StoredFile; readonly staying: readonly Row[] }
+
+/** The compiler derives these lines from others, and an accepted one describes a handwritten rule. */
+export function isDerivedRow({ fields }: Row): boolean {
+  return ['pattern', 'inherited', 'accepted'].includes(fields.get('by') ?? '')
+}
 
 export function isWordOf({ namespace, name, workloadKind }: WorkloadEnd, { pattern }: EndWord): boolean {
   return (
@@ -32,8 +43,7 @@ const fieldsOfFormer = ['id', 'wait', 'calls', 'client', 'server', 'via', 'in', 
 
 /** Returns the connections that a row has for `former`, as `successor` has them. */
 export function renamedRowsOf(row: Row, former: WorkloadEnd, successor: WorkloadEnd): readonly Row[] {
-  // The compiler derives these lines from others, and an accepted one describes a handwritten rule.
-  if (['pattern', 'inherited', 'accepted'].includes(row.fields.get('by') ?? '')) return []
+  if (isDerivedRow(row)) return []
   const isFormer = (word: EndWord): boolean => isWordOf(former, word)
   const [own, others] = [[wordOfPattern(successor)], row.clients.filter((word) => !isFormer(word))]
   const fields = new Map(
@@ -50,17 +60,56 @@ function isTitle(key: string, value: string): boolean {
   return key === 'for' && value.startsWith('=')
 }
 
-/** Returns the two files without the lines of a workload. A guarantee stays, because only its author may lift it. */
-export function withoutWorkload(file: StoredFile, workload: WorkloadEnd): StoredFile {
-  const newline = file.access?.includes('\r\n') ? '\r\n' : '\n'
+/** Returns the same file if nothing is added. The next write puts the lines in order. */
+export function withAddedLines(file: StoredFile, added: readonly string[]): StoredFile {
+  if (added.length === 0) return file
+  return { ...file, access: [file.access, ...added, ''].join(newlineOf(file)) }
+}
+
+function newlineOf({ access }: StoredFile): string {
+  return access?.includes('\r\n') ? '\r\n' : '\n'
+}
+
+/** Returns the same file if nothing is replaced. A line that goes takes its comments with it. */
+export function withReplacedRows(file: StoredFile, rests: ReadonlyMap<StoredRow, readonly Row[]>): StoredFile {
+  if (rests.size === 0) return file
+  const newline = newlineOf(file)
   const replaced = new Map<number, string>()
-  for (const { row, place, remark, comments } of rowsNaming(file, workload)) {
+  for (const [{ place, remark, comments }, rest] of rests) {
     const at = Number(place.slice(place.lastIndexOf(':') + 1)) - 1
-    const without = (words: readonly EndWord[]): readonly EndWord[] => words.filter((word) => !isWordOf(workload, word))
-    const rest = { ...row, clients: without(row.clients), servers: without(row.servers) }
-    const isEmpty = rest.clients.length === 0 || rest.servers.length === 0
-    replaced.set(at, isEmpty ? '' : `${printRow(rest)} ${remark}`.trim() + newline)
-    if (isEmpty) for (const offset of comments.keys()) replaced.set(at - 1 - offset, '')
+    replaced.set(at, rest.map((row) => `${printRow(row)} ${remark}`.trim() + newline).join(''))
+    if (rest.length === 0) for (const offset of comments.keys()) replaced.set(at - 1 - offset, '')
+  }
+  const rows = rowsOf(file.access ?? '').map((row, at) => replaced.get(at) ?? row)
+  return { ...file, access: rows.join('') }
+}
+
+/**
+ * Returns the two files without the lines of a workload. A guarantee stays, because only its author may lift it.
+ * `match` judges the words that are not its name.
+ */
+export function withoutWorkload(
+  file: StoredFile,
+  workload: WorkloadEnd,
+  { selectors, match }: { readonly selectors: readonly AccessEnd[]; readonly match: (word: EndWord) => Match },
+): EditedRows {
+  const rests = new Map<StoredRow, readonly Row[]>()
+  const staying: Row[] = []
+  for (const stored of parseAccessOf(file).rows) {
+    const { row } = stored
+    const isFixed = isDerivedRow(row) || row.fields.get('by') === 'platform'
+    const matchWord = (word: EndWord): Match => (isWordOf(workload, word) ? 'yes' : isFixed ? 'no' : match(word))
+    const clients = splitWords(row.clients, selectors, matchWord)
+    const servers = splitWords(row.servers, selectors, matchWord)
+    const rest = { ...row, clients: clients.outside, servers: servers.outside }
+    const hasEnds = (own: Row): boolean => own.clients.length > 0 && own.servers.length > 0
+    if (clients.inside.length + servers.inside.length > 0) rests.set(stored, [rest].filter(hasEnds))
+    staying.push(
+      ...[
+        { ...rest, clients: clients.doubtful },
+        { ...rest, servers: servers.doubtful },
+      ].filter(hasEnds),
+    )
   }
   const isDefinition = (row: string): boolean => {
     const [verb, name, kind = ''] = row.trim().split(/\s+/)
@@ -70,9 +119,9 @@ export function withoutWorkload(file: StoredFile, workload: WorkloadEnd): Stored
   const isDecision = (row: string): boolean =>
     ['accept', 'ask', 'retire'].includes(splitVerb(row.trim()).verb) &&
     mentionOf(workload).test(row.split('|')[0] ?? '')
-  const access = rowsOf(file.access ?? '').map((row, at) => replaced.get(at) ?? (isDefinition(row) ? '' : row))
+  const access = rowsOf(withReplacedRows(file, rests).access ?? '').filter((row) => !isDefinition(row))
   const text = rowsOf(file.text ?? '').filter((row) => !isDecision(row))
-  return { ...file, access: file.access && access.join(''), text: file.text && text.join('') }
+  return { file: { ...file, access: file.access && access.join(''), text: file.text && text.join('') }, staying }
 }
 
 /** Returns the decisions file with its guarantees and exceptions under the new name. One about a workload that is gone could not be tested. */

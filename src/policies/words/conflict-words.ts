@@ -7,6 +7,7 @@ import type {
   LabelsDiffer,
   LineConflict,
   LineDoubt,
+  RuleAdmits,
   RulesDiffer,
   WayFails,
   WrongEnd,
@@ -94,12 +95,21 @@ function wordConnection(conflict: ConnectionConflict): string {
     case 'ends-open':
       return `No policy isolates the client's egress or the server's ingress of ${title}. Enforce default deny there with portolan policy review.`
     case 'rule-admits':
-      return conflict.line === undefined
-        ? `${conflict.policy} ${conflict.isCertain ? 'admits' : 'may admit'} ${title}, which a line denies. Narrow its rule at ${conflict.place}.`
-        : `The line at ${conflict.line} ${conflict.isCertain ? 'admits' : 'may admit'} ${title}. Delete it, or replace it with narrower lines.`
+      return wordAdmittingRule(conflict, true)
     default:
       return `The guarantee '${conflict.guarantee}' ${conflict.isCertain ? 'forbids' : 'may forbid'} ${title}, which ${conflict.policy === undefined ? '' : `the rule of ${conflict.policy} at `}${conflict.line} allows. Only an except line in ${decisionsFile} makes an exception.`
   }
+}
+
+/** `policy remove` stores no denial. */
+export function wordAdmittingRule(
+  { connection, policy, place, line, isCertain }: RuleAdmits,
+  isDenied: boolean,
+): string {
+  const admits = `${isCertain ? 'admits' : 'may admit'} ${connection.join(' → ')}`
+  return line === undefined
+    ? `${policy} ${admits}${isDenied ? ', which a line denies' : ''}. Narrow its rule at ${place}.`
+    : `The line at ${line} ${admits}. Delete it, or replace it with narrower lines.`
 }
 
 export const forwardingFix =
@@ -123,12 +133,13 @@ export function wordFailingWay({ connection, way, direction, isOutside, keepsSou
   return `${connection.join(' → ')} fails by ${way}, because ${hidden}. ${repair}`
 }
 
+export const settlingAdvice = "To check that, add the cluster's objects with --from or --context."
+
 export function wordDoubt(doubt: LineDoubt): readonly string[] {
-  const settling = "To check that, add the cluster's objects with --from or --context."
   if (doubt.kind === 'unchecked') {
     const { further = 0 } = doubt
     const others = further === 0 ? [] : [`The same holds for ${pluralize(further, 'other connection')} of that line.`]
-    return [wordUnchecked(doubt), ...others, settling]
+    return [wordUnchecked(doubt), ...others, settlingAdvice]
   }
   const { conflict } = doubt
   if (conflict.kind === 'still-works')
@@ -136,7 +147,7 @@ export function wordDoubt(doubt: LineDoubt): readonly string[] {
       `${conflict.example.join(' may be able to call ')} by ${conflict.way}, which depends on the datapath.`,
       'To check that, add the objects of kube-proxy or of the network plugin with --from or --context.',
     ]
-  return conflict.kind === 'wrong-end' ? [wordConnection(conflict)] : [wordConnection(conflict), settling]
+  return conflict.kind === 'wrong-end' ? [wordConnection(conflict)] : [wordConnection(conflict), settlingAdvice]
 }
 
 function wordUnchecked({

@@ -8,10 +8,24 @@ import type { LinesReport, LineWarning } from '#policies/source/lines-report'
 import type { LinesSetting } from '#policies/source/lines-setting'
 import { decisionsFile } from '#policies/store/decisions'
 import { layOutEditedFiles } from './apply-words'
-import { wordConflict, wordDoubt, wordFailingWay, wordLabels } from './conflict-words'
+import {
+  settlingAdvice,
+  wordAdmittingRule,
+  wordConflict,
+  wordDoubt,
+  wordFailingWay,
+  wordLabels,
+} from './conflict-words'
 import type { Block } from './layout'
 import { field } from './layout'
-import { layOutLaterRemovals, layOutTrialStep, wordRemoval } from './lifecycle-words'
+import {
+  hasStayingLines,
+  layOutLaterRemovals,
+  layOutStayingLine,
+  layOutTrialStep,
+  wordRemoval,
+  wordUncheckedSelector,
+} from './lifecycle-words'
 import { counted } from './phrases'
 
 export type LinesAction =
@@ -46,6 +60,7 @@ const warningLabels: Partial<Record<LineWarning['kind'], string>> = {
   resolved: 'Resolved',
   unchecked: 'Unchecked',
   possible: 'Unchecked',
+  'selector-unchecked': 'Unchecked',
 }
 
 export function layOutLines(report: LinesReport, layout: LinesLayout): readonly Block[] {
@@ -87,7 +102,8 @@ export function layOutFindings(
 
 const tones = { ready: 'good', 'not-ready': 'bad', unknown: 'unsure' } as const
 
-function verdictOf({ status, conflicts, warnings }: LinesReport, { action, paths }: LinesLayout): Block {
+function verdictOf(report: LinesReport, { action, paths }: LinesLayout): Block {
+  const { status, conflicts, warnings } = report
   const block = (verdict: string, text: string): Block => ({ kind: 'verdict', verdict, tone: tones[status], text })
   if (action.kind === 'allow' || action.kind === 'block') {
     const meant = warnings.find((warning) => warning.kind === 'resolved')?.meant
@@ -109,10 +125,12 @@ function verdictOf({ status, conflicts, warnings }: LinesReport, { action, paths
           }
     return blocks[status]
   }
-  if (action.kind === 'remove') return block(...wordRemoval(action.connection, status, paths.length > 0))
+  if (action.kind === 'remove') return block(...wordRemoval(action.connection, report, paths.length > 0))
   if (conflicts.some(({ kind }) => kind === 'guarantee') && paths.length === 0)
     return block('NOT READY', 'The files conflict with a guarantee, and no file was changed.')
   if (conflicts.length > 0) return block('NOT READY', `The lines have ${counted(conflicts.length, 'conflict')}.`)
+  if (action.kind === 'remove-workload' && hasStayingLines(warnings))
+    return block('NOT READY', `A line still selects the labels of ${action.workload}.`)
   if (status === 'not-ready') return block('NOT READY', 'The policies do not follow the lines.')
   if (status === 'ready' && action.kind === 'remove-workload')
     return block('REMOVED', `The files have no line or rule for ${action.workload} any more.`)
@@ -123,6 +141,8 @@ function verdictOf({ status, conflicts, warnings }: LinesReport, { action, paths
 }
 
 function layOutConflict(conflict: LineConflict, { action, commandOf }: LinesLayout): readonly Block[] {
+  if (action.kind === 'remove' && conflict.kind === 'rule-admits')
+    return field('Cause', [wordAdmittingRule(conflict, false)])
   const cause = field('Cause', wordConflict(conflict))
   if (!('connection' in conflict)) return cause
   const fix = (intro: string, verb: 'allow' | 'block', label = 'Fix'): Block => ({
@@ -147,6 +167,9 @@ function layOutMeant({ verb, meant }: WrongEnd, commandOf: LinesLayout['commandO
 
 function layOutWarning(warning: LineWarning, layout: LinesLayout): readonly Block[] {
   if (warning.kind === 'former-stays') return []
+  if (warning.kind === 'line-stays') return layOutStayingLine(warning.connection, layout.directory)
+  if (layout.action.kind === 'remove' && warning.kind === 'possible' && warning.conflict.kind === 'rule-admits')
+    return field('Unchecked', [wordAdmittingRule(warning.conflict, false), settlingAdvice])
   const wrong = warning.kind === 'possible' && warning.conflict.kind === 'wrong-end' ? warning.conflict : undefined
   return [
     ...field(warningLabels[warning.kind] ?? 'Warning', wordWarning(warning, layout)),
@@ -155,7 +178,7 @@ function layOutWarning(warning: LineWarning, layout: LinesLayout): readonly Bloc
 }
 
 function wordWarning(
-  warning: Exclude<LineWarning, { readonly kind: 'former-stays' }>,
+  warning: Exclude<LineWarning, { readonly kind: 'former-stays' | 'line-stays' }>,
   { compileCommand, lacksCodeOwner }: LinesLayout,
 ): readonly string[] {
   switch (warning.kind) {
@@ -199,6 +222,8 @@ function wordWarning(
         `No cluster was read, so ${joinWithLimit(warning.paths, 2)} assumes that cluster DNS is kube-system/k8s-app=kube-dns.`,
         'If it is elsewhere, as with OpenShift or a cache on each node, delete the platform line, and compile with --context.',
       ]
+    case 'selector-unchecked':
+      return wordUncheckedSelector(warning)
     case 'call-refused':
       return [`A setting declares ${withPlainArrows(warning.call)}, which got no line: ${warning.problem}`]
     case 'policies-deleted':

@@ -3,20 +3,50 @@
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { TypedConnection } from '#policies/check/verdict'
-import type { LinesReport } from '#policies/source/lines-report'
+import type { LinesReport, LineWarning } from '#policies/source/lines-report'
 import type { Block } from './layout'
+import { field } from './layout'
 
 export function wordRemoval(
   connection: TypedConnection,
-  status: LinesReport['status'],
+  { status, conflicts, warnings }: LinesReport,
   isChanged: boolean,
 ): readonly [verdict: string, text: string] {
   const title = connection.join(' → ')
   const done = isChanged ? `The files have no line for ${title} any more` : `The files have no line for ${title}`
   if (status === 'ready') return [isChanged ? 'REMOVED' : 'UNCHANGED', `${done}.`]
-  return status === 'unknown'
-    ? ['UNKNOWN', `${done}, but it may still work.`]
-    : ['NOT READY', `${done}, but it still works.`]
+  if (status === 'unknown') return ['UNKNOWN', `${done}, but it may still work.`]
+  if (conflicts.length === 0 && hasStayingLines(warnings)) return ['NOT READY', `A line may still have ${title}.`]
+  return ['NOT READY', `${isChanged ? 'Lines were removed' : 'No line was removed'}, and ${title} still works.`]
+}
+
+export function hasStayingLines(warnings: LinesReport['warnings']): boolean {
+  return warnings.some(({ kind }) => kind === 'line-stays')
+}
+
+export function layOutStayingLine([client, server]: TypedConnection, directory: string): readonly Block[] {
+  const command = shellCommand`portolan policy remove ${client} ${server}` + placeOf(directory)
+  return [
+    ...field('Cause', [`The line for ${client} → ${server} stays, because it can also stand for other pods or ports.`]),
+    {
+      kind: 'commands',
+      label: 'Fix',
+      intro: 'If those need it, narrow the line, and run policy compile. Otherwise remove it:',
+      commands: [command],
+    },
+  ]
+}
+
+export function wordUncheckedSelector({
+  line,
+  selector,
+  former,
+  successor,
+}: Extract<LineWarning, { readonly kind: 'selector-unchecked' }>): readonly string[] {
+  return [
+    `The input does not show whether ${selector} selects ${former}, so ${successor} got no copy of: ${line}`,
+    `If it does, add that line for ${successor}. Or repeat the command with --from for the old manifest, the new one and their Namespace objects.`,
+  ]
 }
 
 export function placeOf(directory: string): string {
