@@ -54,7 +54,7 @@ describe('before the apply', () => {
 describe('a new pod', () => {
   test('is listed as open, with the flag and its cost', async () => {
     expect((await closedData()).first).toMatch(
-      /Still wide a new pod → anything, until kube-router .* --netpol-default-deny .* allowed first calls .* fail too/,
+      /Permissive a new pod → anything, until kube-router .* --netpol-default-deny .* allowed first calls .* fail too/,
     )
   })
 

@@ -14,7 +14,7 @@ const reviewHead = () => review('r/head', ...applied, ...newClient)
 
 test('a rule for everyone that selects no pod yet passes, and is listed as wide', async () => {
   openToLabel()
-  expect(await summary()).toMatch(/^### READY.*\*\*Wide:\*\* everyone → pods with expose=public/s)
+  expect(await summary()).toMatch(/^### READY.*\*\*Permissive:\*\* everyone → pods with expose=public/s)
 })
 
 test('the label and the rule fail together, in the change and in the whole review', async () => {

@@ -313,7 +313,7 @@ test('a guarantee about labels needs an exception for the waypoint, and one for 
   await review('--never', guarantee)
   const { items } = await review('--allow', 'usual')
   const exceptions = items.flatMap(({ facts }) => facts.flatMap(({ exception }) => exception ?? []))
-  expect(exceptions).toContain('shop/web -> shop/waypoint:1-65535')
+  expect(exceptions).toContain('shop/web -> shop/waypoint:*/TCP')
   await review('--never', guarantee, ...exceptions.flatMap((one) => ['--except', one]))
   const facts = (await review('--allow', 'usual')).items.flatMap((item) => item.facts)
   expect(facts.find(({ kind }) => kind === 'rule-against-guarantee').server).toMatch(

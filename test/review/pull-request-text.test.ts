@@ -48,7 +48,7 @@ test('closing a namespace lists what stays allowed with its evidence, in place o
     '| shop | edge/proxy | shop/web | TCP 8080 | 13,890 connections until 2026-12-15 |',
   ])
   expect(text).toMatch(
-    /Will stop.*shop\/web → shop\/db:5432.*Still wide:\*\* edge and kube-system have no default deny/s,
+    /Will stop.*shop\/web → shop\/db:5432.*Permissive:\*\* edge and kube-system have no default deny/s,
   )
   expect(text).toContain('The policies deny all other ingress and egress of shop')
   expect(text).not.toMatch(/Access lost|Ports changed/)

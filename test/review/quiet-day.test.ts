@@ -17,15 +17,15 @@ describe('a day on which nothing changed', () => {
     expect(code).toBe(0)
     expect(out.trimEnd().split('\n').length).toBeLessThanOrEqual(12)
     expect(inOneLine(out)).toContain('Standing 3 permissive rules and 50 unused rules')
-    expect(out).not.toContain('Still wide')
+    expect(out).not.toContain('Permissive')
     expect(out).toContain('portolan policy verify')
   })
 
   test('has the lists in -o wide, and after a write', async () => {
     const { review } = await withStandingLists()
 
-    expect((await review('applied.yaml', '-o', 'wide')).out).toContain('Still wide')
-    expect((await review('applied.yaml', '--never', 'library/db -> internet')).out).toContain('Still wide')
+    expect((await review('applied.yaml', '-o', 'wide')).out).toContain('Permissive')
+    expect((await review('applied.yaml', '--never', 'library/db -> internet')).out).toContain('Permissive')
   })
 
   test('lists the unused rules if they fail the job', async () => {

@@ -141,7 +141,7 @@ describe('the pull request', () => {
   test('writes the internet, and names a suspicious connection that a rule allows', async () => {
     await print('--allow', 'usual', '--allow', internet, '--allow', theft)
     const text = await summary()
-    expect(text).toMatch(/^Wide +shop\/web → the internet, on port 443$/m)
+    expect(text).toMatch(/^Permissive +shop\/web → the internet, on port 443$/m)
     expect(text).toMatch(/^Unusual .*shop\/web → shop\/db:5432 is new or rare/ms)
     expect(text).not.toContain('[External]')
   })

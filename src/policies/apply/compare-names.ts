@@ -1,11 +1,11 @@
 /** Lists the DNS names and Cilium's entities that changed policies gain or lose. No known address stands for those. */
 
-import { printPortRange } from '#base/port-range'
 import { allConnectionsLabel } from '#network/policy/connection-text'
 import type { Cluster } from '#objects/model/cluster'
 import { type AccessEnd, type AccessPort, peerSideOf, subjectSideOf } from '#policies/access/access'
 import { accessOf, type EditablePolicy, type RuleAccess } from '#policies/access/access-of'
 import { beyond } from '#policies/access/beyond'
+import { printPortNumbers } from '#policies/patterns/port-sets'
 import { workloadsMatching } from '#policies/trial/trial-workloads'
 import type { PairChange } from './compare-access'
 import type { PolicyObject } from './policy-object'
@@ -43,5 +43,5 @@ function nameOf(end: AccessEnd): string | undefined {
 
 function printPort(port: AccessPort): string {
   if (port.kind === 'all') return allConnectionsLabel
-  return `${port.protocol} ${port.kind === 'named' ? port.name : printPortRange(port, '-')}`
+  return `${port.protocol} ${port.kind === 'named' ? port.name : printPortNumbers(port)}`
 }

@@ -6,7 +6,7 @@ import type { End, Need, Side, Widening } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { isPods, type PatternEnd, type PatternPorts, printPattern } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
-import { portProtocols } from '#policies/patterns/port-sets'
+import { isEveryNumber, portProtocols } from '#policies/patterns/port-sets'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
@@ -29,7 +29,9 @@ export function patternOfNeed(
     (widening?.peer !== undefined && side === widened ? endOfWidening(widening) : endOfNeed(inventory, need[side]))
   const [client, server, ports] = [endAt('source'), endAt('target'), portsOfNeed(need, widening)]
   if (client === undefined || server === undefined || ports === undefined) return undefined
-  return isPods(client) || isPods(server) ? printPattern({ client, server, ports }) : undefined
+  if (!isPods(client) && !isPods(server)) return undefined
+  const isWhole = widening?.ports !== undefined && isEveryNumber(widening.ports)
+  return printPattern({ client, server, ports: isWhole ? { ...ports, ranges: 'any' } : ports })
 }
 
 /** No pattern names any client, so these stand for it. Whether a pod gets through also depends on its own egress. */

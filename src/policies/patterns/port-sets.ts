@@ -1,6 +1,6 @@
 /** Sets of TCP, UDP and SCTP ports. */
 
-import type { PortRange } from '#base/port-range'
+import { type PortRange, printPortRange } from '#base/port-range'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { Protocol } from '#objects/model/service'
 import type { Pattern } from './pattern'
@@ -12,6 +12,15 @@ const everyNumber: PortRange = { from: 1, to: 65535 }
 export const everyPort: PortRanges = new Map(portProtocols.map((protocol) => [protocol, [everyNumber]]))
 
 export const everyTcpPort: PortRanges = tcpPorts([everyNumber])
+
+export function isEveryNumber({ from, to }: PortRange): boolean {
+  return from <= everyNumber.from && to === everyNumber.to
+}
+
+/** Prints a range as a pattern has it: `443`, `8000-8099` or `*`. */
+export function printPortNumbers(range: PortRange): string {
+  return isEveryNumber(range) ? '*' : printPortRange(range, '-')
+}
 
 export function tcpPorts(ranges: readonly PortRange[]): PortRanges {
   return new Map(ranges.length === 0 ? [] : [['TCP', joinRanges(ranges)]])

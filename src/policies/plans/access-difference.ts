@@ -6,7 +6,6 @@ import { groupBy } from '#base/group-by'
 import { type Ip, ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { PortRange } from '#base/port-range'
-import { printPortRange } from '#base/port-range'
 import { addressBitsOf } from '#base/prefix'
 import { podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { findSharedExcepts } from '#network/policy/evaluate/aws-except'
@@ -25,6 +24,7 @@ import type { NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, unlabeledPodOf, viewOf } from '#policies/assessment/namespace-view'
 import { strangerOf } from '#policies/items/rule-parts'
 import { anyAddress } from '#policies/needs/need'
+import { printPortNumbers } from '#policies/patterns/port-sets'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import type { Judging } from '#policies/standing/judging'
 
@@ -232,7 +232,7 @@ function membersOf(
 /** Completes "the edit would". */
 export function describeChange({ isOpened, direction, subject, peer, ports, protocol }: AccessChange): string {
   const [client, server] = direction === 'egress' ? [subject, peer] : [peer, subject]
-  const connection = `${client.title} → ${server.title}:${printPortRange(ports, '-')}/${protocol}`
+  const connection = `${client.title} → ${server.title}:${printPortNumbers(ports)}/${protocol}`
   return `also ${isOpened ? 'open' : 'close'} the ${direction} of ${connection}; edit the policy by hand`
 }
 

@@ -5,7 +5,6 @@ import { matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import { printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
-import { printPortRange } from '#base/port-range'
 import { containsIp } from '#base/prefix'
 import { compareText, joinWithLimit } from '#base/text'
 import { classifyAddress } from '#flows/address'
@@ -29,7 +28,7 @@ import { countSuccesses } from '#policies/needs/count-use'
 import type { Need, Side } from '#policies/needs/need'
 import { isRecorded } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
-import { everyPort, intersectPorts, singlePort, subtractPorts } from '#policies/patterns/port-sets'
+import { everyPort, intersectPorts, printPortNumbers, singlePort, subtractPorts } from '#policies/patterns/port-sets'
 import type { PathStep } from '#policies/reach/find-paths'
 import { findPaths, findPathsBesidePods } from '#policies/reach/find-paths'
 import { allPrivateNetworks } from '#policies/reach/name-ranges'
@@ -119,7 +118,7 @@ function splitPorts(ports: PortRanges, suffix: string): readonly PortsOfRow[] {
     return [{ title: `, every port${suffix}`, ports, first: { protocol: 'TCP', port: 1 } }]
   return [...ports].flatMap(([protocol, ranges]) =>
     ranges.map((range) => ({
-      title: `:${printPortRange(range, '-')}${protocol === 'TCP' ? '' : `/${protocol}`}${suffix}`,
+      title: `:${printPortNumbers(range)}${protocol === 'TCP' ? '' : `/${protocol}`}${suffix}`,
       ports: new Map([[protocol, [range]]]),
       first: { protocol, port: range.from },
     })),

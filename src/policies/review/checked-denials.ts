@@ -18,7 +18,7 @@ import { isGuessed, keyOfServerPort, type Need } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
 import { blockedOf } from '#policies/standing/blocked'
 import type { Decision } from '#policies/store/decisions'
-import { titleOfDecision } from '#policies/store/decisions'
+import { shownTitleOf } from '#policies/store/shown-title'
 import { isSet } from '#policies/store/titled-ends'
 import { checkedVerdictOf } from './checked-verdict'
 import type { ClaimState } from './claim-state'
@@ -39,13 +39,14 @@ export type CheckedDenial = ClaimState & {
 
 export function checkDenials(assessment: ClusterAssessment, decisions: readonly Decision[]): readonly CheckedDenial[] {
   const denials = decisions.filter((decision) => decision.verb === 'deny' && !decision.isDecline)
+  const subjects = denials.map(({ subject }) => subject)
   return [...new Map(denials.map((denial) => [denial.id, denial])).values()].map((denial) => {
     const { id, reason = null } = denial
     const needs = needsByDecision(assessment).get(id) ?? []
     const trying = countUse(failuresOf(assessment, needs))
     return {
       id,
-      title: titleOfDecision(denial),
+      title: shownTitleOf(denial.subject, subjects),
       reason,
       result: resultOfDecision(assessment, denial),
       ...stateOfDenial(assessment, denial, needs),

@@ -26,8 +26,9 @@ import type { Need } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Standing } from '#policies/standing/standing'
 import type { Decision } from '#policies/store/decisions'
-import { isReviewFile, titleOfDecision } from '#policies/store/decisions'
+import { isReviewFile } from '#policies/store/decisions'
 import type { ItemKind } from '#policies/store/item-id'
+import { shownTitleOf } from '#policies/store/shown-title'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { parseInput } from '#policies/store/workspace'
 import { isBlocking } from '#wire/review-sections'
@@ -245,7 +246,7 @@ export function describeDecision(decision: Decision): StatedDecision {
   const { verb, reason = null } = decision
   return {
     verb: verb === 'deny' && decision.isDecline ? 'decline' : verb,
-    title: titleOfDecision(decision),
+    title: shownTitleOf(decision.subject),
     reason,
   }
 }

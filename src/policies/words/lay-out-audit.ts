@@ -112,7 +112,7 @@ function layOutScope(review: Review): readonly Block[] {
     ...field('On trial', namesOf(trials)),
     ...field('Isolated', namesOf(summary.isolations.map(({ workload }) => workload))),
     ...field('Groups', namesOf(groups)),
-    ...field('Wide access', firstLines(wide, maxRows)),
+    ...field('Permissive', firstLines(wide, maxRows)),
     ...field('Warnings', firstLines([...new Set(warnings)], 2 * maxNames)),
   ]
 }
@@ -137,7 +137,7 @@ function layOutDenied({ summary: { denials } }: Review): readonly Block[] {
     // A scan has hundreds of denials with one reason.
     return [...groupBy(results, ({ reason, text }) => `${text} ${reason}`).values()].flatMap((same) => {
       const [{ reason, text }] = same
-      const titles = same.map(({ title }) => title)
+      const titles = [...new Set(same.map(({ title }) => title))]
       const joined = `${counted(titles.length, 'connection')}: ${joinWithLimit(titles, maxNames)}`
       return (titles.length > maxRows / 2 ? [joined] : titles).map((title) => [withReason(title, reason), text])
     })

@@ -230,7 +230,7 @@ function layOutSummary(
           `${title}${answer === 'unknown' ? '' : ` is ${answer}, and`} no longer waits for team ${owner}`,
       ),
     ),
-    ...field(allowed?.closed.length ? 'Still wide' : 'Wide', [
+    ...field('Permissive', [
       ...wordWideAccess(summary.wide, all),
       ...wordBaselines(summary.baselines),
       ...(allowed ? wordStillOpen(allowed) : []),

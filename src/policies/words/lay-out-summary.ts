@@ -1,4 +1,4 @@
-/** Lays out the summary of a review: what was recorded, what will stop, and what stays wide. */
+/** Lays out the summary of a review: what was recorded, what will stop, and what stays permissive. */
 
 import { groupBy } from '#base/group-by'
 import { compareText, joinWithLimit } from '#base/text'
@@ -63,7 +63,7 @@ export function layOutSummaryFields(
     ...field('Will stop', compares ? wordStopping(review, maxLines) : []),
     ...layOutDenials(summary.denials, maxLines),
     ...field('Waiting', wordWaits(review, maxLines, namesFlags)),
-    ...field('Still wide', [
+    ...field('Permissive', [
       ...firstLines(wide, maxLines + 2),
       ...(summary.openStart === undefined ? [] : describeOpenStart(summary.openStart)),
       ...(open.length === 0

@@ -25,7 +25,7 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
   const limit = layout.isWide ? Number.POSITIVE_INFINITY : 6
   // The screen limits the lines of a brief review, and must know how many there are.
   const maxLines = layout.isBrief ? Number.POSITIVE_INFINITY : limit
-  // `Wide` has the rules that do not affect the verdict.
+  // `Permissive` has the rules that do not affect the verdict.
   const placed = listedItems(review).filter(({ item }) => layout.isWide || item.section !== 'wide')
   const problems = wordProblems(placed.map(({ item }) => item))
   const unmatched = reports.flatMap(({ findings }) =>
@@ -57,7 +57,7 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
     gap,
     ...layOutDenials(summary.denials, maxLines),
     ...field('Open', wordOpenNamespaces(reports, limit)),
-    ...field('Wide', firstLines(wordWideAccess(summary.wide, limit), maxLines)),
+    ...field('Permissive', firstLines(wordWideAccess(summary.wide, limit), maxLines)),
     ...field('Left over', firstLines(wordLeftOver(reports), maxLines)),
     ...field('No match', firstLines([...new Set(unmatched)], maxLines)),
     ...field('Accepted', firstLines(wordAccepted(summary.accepted, 2), maxLines)),

@@ -5,9 +5,10 @@ import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
 import type { ListedItem } from '#policies/items/item'
 import { parseDecisionsOf } from '#policies/store/decision-store'
-import { decisionsPathOf, isDecisionsFile, titleOfDecision } from '#policies/store/decisions'
+import { decisionsPathOf, isDecisionsFile } from '#policies/store/decisions'
 import { hasDecisionLine } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
+import { shownTitlesOf } from '#policies/store/shown-title'
 import type { Change } from '../assess-change'
 
 export type DenialLost = { readonly kind: 'denial-lost'; readonly denials: readonly string[] }
@@ -28,7 +29,7 @@ export function lostDenialItems({ base, head, removedDecisions }: Change): reado
     kind: 'open',
     title: `${pluralize(denials.length, 'denial')} in ${file}`,
     section: 'open',
-    situation: { kind: 'denial-lost', denials: denials.map(titleOfDecision) },
+    situation: { kind: 'denial-lost', denials: shownTitlesOf(denials.map(({ subject }) => subject)) },
     facts: [],
     connections: [],
     parts: [],

@@ -24,6 +24,7 @@ import type { PodInventory } from '#policies/record/select-pods'
 import { resultOfDecision } from '#policies/review/checked-denials'
 import type { Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
+import { shownTitleOf } from '#policies/store/shown-title'
 import { isSet, parseTitledEnd } from '#policies/store/titled-ends'
 import type { Change } from '../assess-change'
 import { riskItem } from '../risk-item'
@@ -39,7 +40,7 @@ export function untestedDenialItems(change: Change): readonly ListedItem<DenialU
       meaning: `untested denial ${denial.id}`,
       isCommon: true,
       extent: [example.client, example.server, ...[...change.policies.values()].map(effectOf)],
-      title: `the input cannot show whether ${titleOfDecision({ subject: denial })} stays blocked`,
+      title: `the input cannot show whether ${shownTitleOf(denial)} stays blocked`,
       situation: { kind: 'denial-untested', example },
     })
     return items.map((item) => ({ ...item, namespace }))

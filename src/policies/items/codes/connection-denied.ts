@@ -29,9 +29,9 @@ import {
 import { countQuietDays, type Irregularity } from '#policies/needs/routine'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { type Blocked, blockedOf } from '#policies/standing/blocked'
-import { titleOfDecision } from '#policies/store/decisions'
 import { theNodes } from '#policies/store/end-titles'
 import { itemId } from '#policies/store/item-id'
+import { shownTitleOf } from '#policies/store/shown-title'
 import type { ReviewSection } from '#wire/review-sections'
 import { type Choice, choice, type Risk } from '../choices'
 import { blockedFact, cautionsOf, obstacleFacts, otherEndFacts, sharedSettingFacts } from '../denial-facts'
@@ -305,7 +305,7 @@ function factsOf(assessed: Assessed, group: Grouped, traits: Traits): readonly F
 function denialFacts(assessed: Assessed, need: Need): readonly Fact[] {
   return denialsAround(assessed, need).map((subject) => ({
     kind: 'inside-denial',
-    denial: titleOfDecision({ subject }),
+    denial: shownTitleOf(subject),
   }))
 }
 

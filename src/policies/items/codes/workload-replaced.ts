@@ -32,6 +32,7 @@ import { printOwner } from '#policies/record/pod-owners'
 import { titleOfDecision } from '#policies/store/decisions'
 import { itemKinds } from '#policies/store/item-id'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
+import { shownTitlesOf } from '#policies/store/shown-title'
 import { deniedItem } from './connection-denied'
 
 /** The lists have what the former workload passes on. */
@@ -159,7 +160,7 @@ function replacementItem(
       former: printOwner(former),
       successor: printOwner(successor),
       allowed: [...new Set([...allowed.map(needTitle), ...stored]), ...textsOf('allow')],
-      denied: [...new Set(denials.map((subject) => titleOfDecision({ subject })))],
+      denied: shownTitlesOf(denials),
       waiting: waits.map(titleOfDecision),
       guarantees: textsOf('deny'),
     },
