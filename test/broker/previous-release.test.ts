@@ -38,14 +38,16 @@ const ninth: Release = { version: '0.9.0', now: '2027-01-01T06:08:00', spooledFl
 const tenth: Release = { version: '0.10.0', now: '2027-01-02T14:42:00', spooledFlows: 24 }
 const eleventh: Release = { version: '0.11.0', now: '2027-01-04T04:42:00', spooledFlows: 48 }
 const twelfth: Release = { version: '0.12.0', now: '2027-01-04T21:20:00', spooledFlows: 4 }
-const releases = [first, second, third, fourth, fifth, sixth, seventh, eighth, ninth, tenth, eleventh, twelfth]
+const thirteenth: Release = { version: '0.13.0', now: '2027-01-06T05:55:00', spooledFlows: 4 }
+const sinceSixth = [sixth, seventh, eighth, ninth, tenth, eleventh, twelfth, thirteenth]
+const releases = [first, second, third, fourth, fifth, ...sinceSixth]
 
 const recorded = ({ version, subdirectory = '' }: Release, name: string): string =>
   join('test/recordings', version, subdirectory, name)
 const unzip = (release: Release, name: string): string => gunzipSync(readFileSync(recorded(release, name))).toString()
 const reportsOf = (release: Release): readonly AgentReport[] =>
   JSON.parse(`[${unzip(release, 'reports.jsonl.gz').trim().split('\n')}]`)
-const range = 'since=2026-12-26T00:00:00Z&until=2027-01-04T22:00:00Z'
+const range = 'since=2026-12-26T00:00:00Z&until=2027-01-06T22:00:00Z'
 
 const scratch = mkdtempSync(join(tmpdir(), 'portolan-previous-'))
 afterAll(() => rmSync(scratch, { recursive: true }))
@@ -102,7 +104,7 @@ async function expectReportsStored(release: Release, broker: TestBroker): Promis
 }
 
 // The embedded database of 0.5.0 has other traffic, and is tested with the long memory.
-test.each([first, second, third, fourth, sixth, seventh, eighth, ninth, tenth, eleventh, twelfth])(
+test.each([first, second, third, fourth, ...sinceSixth])(
   'the embedded database of $version opens with all its data, and accepts the reports of its agent',
   async (release) => {
     const broker = await openEmbedded(release)
@@ -195,7 +197,7 @@ test('a backup of 0.1.0 restores into the embedded database, and top says which 
   await expectSameData(first, broker)
 })
 
-test.each([second, third, fourth, sixth, seventh, eighth, ninth, tenth, eleventh, twelfth])(
+test.each([second, third, fourth, ...sinceSixth])(
   'a backup of $version restores into the embedded database, with its failures',
   async (release) => {
     const broker = await restoreEmbedded(release)
@@ -216,6 +218,7 @@ test.each([
   { ...tenth, services: 3, pods: 5, api: '10.244.1.2' },
   { ...eleventh, services: 3, pods: 5, api: '10.244.1.2' },
   { ...twelfth, services: 2, pods: 2, api: '10.244.1.2' },
+  { ...thirteenth, services: 2, pods: 2, api: '10.244.1.2' },
 ])('a collect archive of $version supplies its objects, node state and recorded failures', async (release) => {
   const from = ['--from', recorded(release, 'cluster.tar.gz')]
   const { code, out } = await runWords(['check', ...from])
@@ -226,8 +229,8 @@ test.each([
   expect(path.out.replaceAll(/\s+/g, ' ')).toMatch(/Observed: (?:refused 1 time|1 of 1 refused).* dev veth\w+/)
 })
 
-test('a saved record of 0.12.0 supplies its flows to a review', async () => {
-  const input = ['--flows', recorded(twelfth, 'record'), '--from', recorded(twelfth, 'cluster.tar.gz')]
+test.each([twelfth, thirteenth])('a saved record of $version supplies its flows to a review', async (release) => {
+  const input = ['--flows', recorded(release, 'record'), '--from', recorded(release, 'cluster.tar.gz')]
   const { code, out } = await runWords(['policy', 'review', newDirectory(), '-n', 'shop', ...input, '-o', 'json'])
   expect(code).toBe(1)
   expect(JSON.parse(out).items).toContainEqual(expect.objectContaining({ title: 'shop/web → shop/api:8080' }))

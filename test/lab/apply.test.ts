@@ -146,6 +146,18 @@ describeLab('policy apply on an API server', () => {
     expect((await appliedNames()).filter((name) => name.startsWith('00-'))).toEqual([])
   })
 
+  test('a running trial of 0.13.0 is listed, and stays until --end-trial', async () => {
+    const released = join(checkout, 'test/recordings/0.13.0')
+    const run = (...flags: string[]) =>
+      runInLab(lab, ['policy', 'apply', `${released}/policies`, '--yes', '--wait', '0s', ...flags])
+    await lab.kubectl(['apply', '-f', `${released}/trial.yaml`, '-f', `${released}/policies`])
+    expect(await run()).toMatchObject({ status: 0, out: expect.stringMatching(/^On trial +shop/m) })
+    expect(accessOf(await settle())).toContain('guest db')
+    expect(await run('--end-trial')).toMatchObject({ status: 0 })
+    expect(await appliedNames()).not.toContain('00-trial')
+    expect(accessOf(await settle())).not.toContain('guest db')
+  })
+
   test('one new line is two writes without a wait, a repeat is none, and a revert closes it again', async () => {
     const directory = join(lab.directory, 'lines')
     const run = (line: string) => runInLab(lab, `policy ${line}`.split(' '))

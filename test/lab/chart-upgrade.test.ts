@@ -40,6 +40,7 @@ describeLab('an upgrade from an earlier chart', () => {
     ['0.10.0', 'portolan-tenth', false],
     ['0.11.0', 'portolan-eleventh', false],
     ['0.12.0', 'portolan-twelfth', false],
+    ['0.13.0', 'portolan-thirteenth', false],
   ])('--reuse-values keeps the settings, the tokens and the volume of %s', async (release, name, lacksNodeState) => {
     const claimUid = async () =>
       (await lab.api('GET', `/api/v1/namespaces/${name}/persistentvolumeclaims/${name}-broker`)).metadata.uid
@@ -77,6 +78,7 @@ describeLab('an upgrade from an earlier chart', () => {
     '0.10.0',
     '0.11.0',
     '0.12.0',
+    '0.13.0',
   ])('--reuse-values from %s works with PostgreSQL, TLS, Kubernetes tokens and enforcement', async (release) => {
     const name = `portolan-full-${release.replaceAll('.', '')}`
     const settings = [

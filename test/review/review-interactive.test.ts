@@ -211,14 +211,20 @@ test('resumes the answers of 0.10.0, which keep the date of their file', async (
   expect(code).toBe(0)
 })
 
-test.each(['0.11.0', '0.12.0'])('resumes the answers of %s, which keep their own date', async (version) => {
+test.each([
+  ['0.11.0', '2027-01-04'],
+  ['0.12.0', '2027-01-04'],
+  ['0.13.0', '2027-01-06'],
+])('resumes the answers of %s, which keep their own date', async (version, date) => {
   const directory = newDirectory()
   await type([directory, ...record], 'b', hangUp)
   cpSync(`test/recordings/${version}/answers.json`, answersFile())
   utimesSync(answersFile(), new Date('2026-12-20'), new Date('2026-12-20'))
   await type([directory, ...record], '', 'a', hangUp)
   const { code, out } = await type([directory, ...record], '')
-  expect(out).toMatch(/^2027-01-04 +shop\/web → shop\/db:5432.*--deny febf6d34 --deny 548c4bc7 --allow usual$/ms)
+  expect(out).toMatch(
+    new RegExp(`^${date} +shop/web → shop/db:5432.*--deny febf6d34 --deny 548c4bc7 --allow usual$`, 'ms'),
+  )
   expect(code).toBe(0)
 })
 
