@@ -1,2 +1,2 @@
 /** Portolan's version. A test compares it with package.json. */
-export const version = '0.13.0'
+export const version = '0.14.0'

@@ -81,7 +81,7 @@ export const reviewFindings = {
   },
   'review.format-converted': {
     severity: 'warning',
-    meaning: 'A write has converted a directory to format 3, which a release before 0.13.0 refuses.',
+    meaning: 'A write has converted a directory to format 3, which an earlier release can refuse.',
     fix: 'Upgrade Portolan in CI before you merge, and let CODEOWNERS name portolan-*.txt.',
   },
   'review.comments-dropped': {
