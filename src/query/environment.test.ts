@@ -105,9 +105,10 @@ test('with NodeLocal DNSCache an ipBlock allows DNS and a pod selector does not'
 })
 
 test.each([
-  ['Proxy', true],
-  ['VIP', false],
-])('an ipBlock for a load balancer IP with ipMode %s allows the connection: %s', (ipMode, allowed) => {
+  // The load balancer then makes its own connection to the backends, from an address that is not known.
+  ['Proxy', 'allowed', null],
+  ['VIP', 'denied', false],
+])('with an ipBlock for a load balancer IP with ipMode %s, the egress is %s', (ipMode, decision, allowed) => {
   const service = object('v1', 'Service', 'shop/public', {
     spec: { type: 'LoadBalancer', selector: { app: 'api' }, ports: [{ port: 443 }] },
     status: { loadBalancer: { ingress: [{ ip: '198.51.100.44', ipMode }] } },
@@ -116,8 +117,8 @@ test.each([
     withBase([service, egressTo({ ipBlock: { cidr: '198.51.100.0/24' } })]).evaluate({
       source: 'shop/web',
       to: '198.51.100.44:443',
-    }).allowed,
-  ).toBe(allowed)
+    }),
+  ).toMatchObject({ allowed, egress: { decision } })
 })
 
 test("a source at the first IP of a pod CIDR gets a note that it may be the node's overlay address", () => {
