@@ -3,10 +3,8 @@
 import { isEveryNumber, portProtocols } from '#policies/patterns/port-sets'
 import { type DecidedConnection, type Decision, titleOfDecision } from './decisions'
 
-type Subject = Decision['subject']
-
 /** A line without ports is one decision for each protocol. If `others` has all of them, the title names none. */
-export function shownTitleOf(subject: Subject, others: readonly Subject[] = []): string {
+export function shownTitleOf(subject: Decision['subject'], others: readonly Decision['subject'][] = []): string {
   if (!hasEveryNumber(subject)) return titleOfDecision({ subject })
   const { source, target, protocol } = subject
   const siblings = others.filter(hasEveryNumber).filter((one) => one.source === source && one.target === target)
@@ -15,10 +13,10 @@ export function shownTitleOf(subject: Subject, others: readonly Subject[] = []):
 }
 
 /** Returns each title once. */
-export function shownTitlesOf(subjects: readonly Subject[]): readonly string[] {
+export function shownTitlesOf(subjects: readonly Decision['subject'][]): readonly string[] {
   return [...new Set(subjects.map((subject) => shownTitleOf(subject, subjects)))]
 }
 
-function hasEveryNumber(subject: Subject): subject is DecidedConnection & { readonly endPort: number } {
+function hasEveryNumber(subject: Decision['subject']): subject is DecidedConnection & { readonly endPort: number } {
   return typeof subject !== 'string' && isEveryNumber({ from: subject.port, to: subject.endPort ?? subject.port })
 }
