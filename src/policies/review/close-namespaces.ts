@@ -103,7 +103,7 @@ type ClosingSetting = ReviewOptions &
     readonly namespace?: string | undefined
   }
 
-/** Runs the stages of a write in their order. ARCHITECTURE.md lists them. */
+/** Runs the stages of a write. Patterns, groups and baselines come first, because they change which items the other choices see. */
 export function closeNamespaces(
   given: ClusterAssessment,
   judged: ReadonlySet<string>,
