@@ -1,8 +1,9 @@
 /** Measures `policy review --base` for one changed application of 150, with a synced cluster and an empty render cache. */
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { commitAll, fluxKustomization, labelsOfFlux, syncedKustomization } from '../test/support/synced-cluster'
+import { childCpuSeconds } from './child-cpu'
 import { type Row, skippedRow } from './print-rows'
 
 const names = Array.from({ length: 150 }, (_, index) => `app-${index}`)
@@ -45,12 +46,6 @@ function measure(checkout: string, root: string, cache: string): Measured {
   if (status !== 1 || !stdout.includes('app-1/app-1 → app-0/app-0:8080'))
     throw new Error(`${checkout} missed the cut, with status ${status}: ${stdout}${stderr}`)
   return { cpuSeconds: childCpuSeconds() - start, renders: readdirSync(join(root, cache, 'portolan/renders')).length }
-}
-
-/** The fields cutime and cstime, which include the programs that a child has run. */
-function childCpuSeconds(): number {
-  const [user, system] = readFileSync('/proc/self/stat', 'utf8').replace(/.*\) /s, '').split(' ').slice(13, 15)
-  return (Number(user) + Number(system)) / 100
 }
 
 /** One kustomization lists the Flux Kustomizations of all applications. The change moves the port in the first one's policy. */

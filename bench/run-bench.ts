@@ -49,6 +49,7 @@ import { benchWeb } from './bench-web'
 import { bigCluster, type Size } from './big-cluster'
 import { benchCapture } from './capture/bench-capture'
 import { benchConntrack } from './capture/bench-conntrack'
+import { benchCommands } from './commands/bench-commands'
 import { benchHubbleStream } from './hubble/bench-stream'
 import { printRows, skippedRow } from './print-rows'
 import { benchEmbeddedBaseline } from './scale/bench-embedded-baseline'
@@ -67,6 +68,13 @@ const size: Size = isQuick ? { services: 1000, podsPerService: 10 } : { services
 const storeSize = isQuick
   ? { pods: 10_000, pastHolders: 100_000, flows: 20_000, edges: 13_000 }
   : { pods: 100_000, pastHolders: 1_000_000, flows: 200_000, edges: 13_000 }
+const commandShapes = isQuick
+  ? [{ namespaces: 5, workloads: 50, seed: 7 }]
+  : [
+      { namespaces: 20, workloads: 500, seed: 7 },
+      { namespaces: 1, workloads: 500, seed: 7 },
+      { namespaces: 80, workloads: 2000, seed: 7 },
+    ]
 const directory = mkdtempSync(join(tmpdir(), 'portolan-bench-'))
 process.on('exit', () => rmSync(directory, { recursive: true, force: true }))
 
@@ -272,6 +280,7 @@ const benches = {
   company: () => benchCompany(isQuick ? [1] : [1, 2, 3], directory),
   apply: () => benchApply(isQuick ? 200 : 2000, Math.min(rounds, 3)),
   lines: async () => benchLines(isQuick ? 200 : 2000, Math.min(rounds, 3), directory),
+  commands: async () => commandShapes.flatMap((shape) => [...benchCommands(shape, directory)]),
   patterns: async () => benchPatterns(isQuick ? 200 : 2000, Math.min(rounds, 3), directory),
   daily: () => benchDailyJob(isQuick ? [1] : [1, 2, 3], isQuick ? 7 : 30, say),
   months: () => benchMonths(isQuick ? [1] : [1, 2, 3], 30, say),
