@@ -1,5 +1,7 @@
 /** The streams and capabilities available to a command. */
+
 import { fitToTerminal, type TerminalStyle } from '#base/terminal'
+import type { InputMemory } from '#sources/input-memory'
 
 export type Io = {
   readonly out: (text: string) => void
@@ -14,6 +16,8 @@ export type Io = {
   readonly mayUseKernel?: boolean
   /** Receives the name of the kubeconfig context before its cluster is read. */
   readonly onContext?: (name: string) => void
+  /** Set by a server that runs many commands on the same files. */
+  readonly memory?: InputMemory
 }
 
 export function processIo(): Io {

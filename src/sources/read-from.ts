@@ -74,7 +74,8 @@ export async function readCluster(
   const progress = progressFromOptions(options)
   const { value: objects, findings, gaps = [] } = await readSources(sources, progress)
   progress.report(() => `loading ${pluralize(objects.length, 'object')}`)
-  const cluster = buildCluster(objects, { ...options, gaps })
+  const { serviceCidrs, podCidrs, isLive, each, build = buildCluster } = options
+  const cluster = build(objects, { serviceCidrs, podCidrs, isLive, each, gaps })
   return { value: cluster.value, findings: [...findings, ...cluster.findings] }
 }
 
@@ -314,12 +315,13 @@ function leaveOut(file: string, rejection: ParseError): ParsedText {
 
 type TextOf = { readonly name: string; readonly size: number; readonly file: string }
 
-function parse(text: string, { name, size, file }: TextOf, { savedLogs }: ReadOptions, progress: Progress): ParsedText {
+function parse(text: string, { name, size, file }: TextOf, options: ReadOptions, progress: Progress): ParsedText {
+  const { savedLogs, parse: parseText = parseManifestText } = options
   for (const log of savedLogs ? framedLogsIn(text).logs : []) savedLogs?.push(log)
   // Announce a long parse, which cannot report progress. JSON parses at about 100 MB/s and YAML at a tenth of that.
   const isLong = text.length > (/^\s*[[{]/.test(text) ? 200e6 : 20e6)
   if (isLong) progress.announce(`reading the objects in ${name} (${printMegabytes(size)} MB)`)
-  return parseManifestText(text, file)
+  return parseText(text, file)
 }
 
 function rejectionOf({ reason, message }: ParseError, name: string): Failure {

@@ -5,6 +5,7 @@ import { open, stat } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import { Failure, undefinedOnError } from '#base/failure'
 import { compareText } from '#base/text'
+import type { buildCluster } from '#objects/manifests/build-cluster'
 import type { parseManifestText } from '#objects/manifests/parse-text'
 import type { SavedLog } from './bundle/saved-log'
 import { type DecodedInput, decodeText, type InputName, inputTooLargeFailure, maxInputBytes } from './decode-text'
@@ -43,6 +44,7 @@ export type ReadOptions = {
   /** Receives the logs that the input has. Without it, they are not read. */
   readonly savedLogs?: SavedLog[] | undefined
   readonly parse?: typeof parseManifestText
+  readonly build?: typeof buildCluster
   /** Reads the files of a source tree. Without it, each use of a file reads it again. */
   readonly readBytes?: ReadBytes | undefined
   readonly stdin?: AsyncIterable<Uint8Array>

@@ -60,7 +60,8 @@ export async function buildQueryContext(
 ): Promise<Context> {
   const suppressed = followsSettings ? await readSuppressions(flags.from ?? []) : undefined
   const decisionFiles = decisionsIn && (await (await import('#sources/read-decisions')).readDecisionFiles(decisionsIn))
-  return createContext(
+  const create = (flags.from && io.memory?.createContext) ?? createContext
+  return create(
     { cluster: objects?.cluster, findings: objects?.findings, rules },
     { ...(await readQueryOptions(io, flags, objects)), suppressed, decisionFiles },
   )

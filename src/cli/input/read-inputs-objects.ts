@@ -84,6 +84,7 @@ export async function readObjects(io: Io, flags: ObjectFlags, wanted: ObjectSele
       stdin: io.stdin,
       say: (text) => io.err(`${text}\n`),
       ...repository,
+      ...(io.memory && { parse: io.memory.parse, build: io.memory.buildCluster }),
       beside: wanted.beside,
       each: wanted.each,
       findsUnits: true,

@@ -4,6 +4,7 @@ import { Readable } from 'node:stream'
 import { Errors } from 'typebox/value'
 import { badArgument } from '#base/failure'
 import { escapeControlCharacters, pluralize } from '#base/text'
+import { createInputMemory, type InputMemory } from '#sources/input-memory'
 import { captureOutput } from '../capture'
 import type { Io } from '../io'
 import { printFailure } from '../print-failure'
@@ -17,6 +18,7 @@ export async function callTool(
   tool: Tool,
   input: unknown,
   flags: ServerFlags,
+  memory: InputMemory = createInputMemory(),
 ): Promise<{ readonly text: string; readonly isError: boolean }> {
   let context: string | undefined
   let next: string | undefined
@@ -26,6 +28,7 @@ export async function callTool(
     // The real standard input carries the protocol.
     stdin: Readable.from([]),
     isTerminal: false,
+    memory,
     onContext: (name) => {
       context = name
     },

@@ -4,6 +4,7 @@ import { Readable, Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { fromJsonSchema, type jsonSchemaValidator, McpServer } from '@modelcontextprotocol/server'
 import { StdioServerTransport, serveStdio } from '@modelcontextprotocol/server/stdio'
+import { createInputMemory } from '#sources/input-memory'
 import type { Io } from '../io'
 import { version } from '../version'
 import { callTool } from './call-tool'
@@ -24,6 +25,7 @@ const acceptAll: jsonSchemaValidator = {
 export async function serveTools(io: Io, flags: ServerFlags): Promise<void> {
   // Calls run one at a time, which limits the load on the API server and the broker.
   let queue: Promise<unknown> = Promise.resolve()
+  const memory = createInputMemory()
   const createServer = (): McpServer => {
     const server = new McpServer({ name: 'portolan', version }, { instructions })
     for (const [name, tool] of Object.entries(tools)) {
@@ -31,7 +33,7 @@ export async function serveTools(io: Io, flags: ServerFlags): Promise<void> {
       server.registerTool(name, { description: tool.description, inputSchema, annotations }, (input, { mcpReq }) => {
         const result = queue.then(async () => {
           if (mcpReq.signal.aborted) return { content: [] }
-          const { text, isError } = await callTool(tool, input, flags)
+          const { text, isError } = await callTool(tool, input, flags, memory)
           return { content: [{ type: 'text' as const, text }], isError }
         })
         queue = result

@@ -14,6 +14,7 @@ import { withoutPlaceholderNotes } from '../print-findings'
 import { insertCoverageNote, printCoverage, printReport } from '../print-report'
 import { addEngineOptions } from './engine-options'
 import { printResults } from './print-policy-result'
+import { tuneCompilerForInput } from './tune-v8'
 
 type EvalOptions = ContextFlags & {
   readonly source?: string
@@ -58,6 +59,7 @@ function asPort(text: string): string {
 
 async function runEval(io: Io, options: EvalOptions & ReturnType<typeof requireSourceAndTarget>): Promise<ExitCode> {
   const { source, to, port, proto: protocol } = options
+  tuneCompilerForInput(options.from)
   const objects = await readQueryObjects(io, options, { command: 'policy eval', targets: [source, to] })
   const read = await buildQueryContext(io, options, { objects, decisionsIn: options.from })
   // An archive has the routes that decide the source address of a node.

@@ -12,6 +12,7 @@ import { withoutPlaceholderNotes } from '../print-findings'
 import { printReport } from '../print-report'
 import { addEngineOptions } from './engine-options'
 import { patternHelp, reachPatternHelp } from './pattern-help'
+import { tuneCompilerForInput } from './tune-v8'
 
 type ReachFlags = ContextFlags & { readonly hops: number; readonly output: string }
 
@@ -39,6 +40,7 @@ async function runReach(io: Io, text: string, flags: ReachFlags): Promise<ExitCo
       import('#policies/words/write-terminal'),
     ])
   const subject = parsePodsEnd(text, 'the workload') ?? parsePattern(text, 'the pattern')
+  tuneCompilerForInput(flags.from)
   const context = await readContext(io, flags, { command: 'policy reach' })
   const print = <Result>(
     report: Report<Result>,

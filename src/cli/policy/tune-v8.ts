@@ -1,5 +1,5 @@
 /** Process-wide settings that limit the time and the memory which V8 spends on a large review. */
-import { readdirSync } from 'node:fs'
+import { readdirSync, statSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { undefinedOnError } from '#base/failure'
 import type { Cluster } from '#objects/model/cluster'
@@ -29,6 +29,15 @@ const minDirectories = 30
 export function tuneCompilerForDirectory(directory: string): void {
   const entries = undefinedOnError(() => readdirSync(directory, { withFileTypes: true })) ?? []
   if (entries.filter((entry) => entry.isDirectory()).length >= minDirectories) tuneCompiler()
+}
+
+const minFileBytes = 2_000_000
+
+/** The same for one question about the files of `--from`, which spends most of its time on reading them. */
+export function tuneCompilerForInput(paths: readonly string[] = []): void {
+  for (const path of paths)
+    if ((undefinedOnError(() => statSync(path).size) ?? 0) >= minFileBytes) tuneCompiler()
+    else tuneCompilerForDirectory(path)
 }
 
 function tuneCompiler(): void {

@@ -35,6 +35,7 @@ import {
 } from '../options'
 import { outputOption } from '../output'
 import { addEngineOptions } from '../policy/engine-options'
+import { tuneCompilerForInput } from '../policy/tune-v8'
 import { printReport } from '../print-report'
 import { printExplanation } from './print-explanation'
 
@@ -102,6 +103,7 @@ export function addExplain(program: Command, { io, end }: CommandContext): void 
       const { source, to } = parseSourceAndTarget([first, second], {})
       if (to === undefined) throw badRequest('TARGET is required: portolan explain [SOURCE] TARGET')
       const family = command.getOptionValueSource('family') === 'default' ? undefined : options.family
+      tuneCompilerForInput(options.from)
       end(await runExplain(io, { source, to, method: options.method, headers: options.header }, { ...options, family }))
     })
   describeNode(command)

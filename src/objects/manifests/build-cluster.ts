@@ -50,9 +50,9 @@ import type { RawObject } from './text/raw-object'
  * server, whose workloads need no placeholder pods.
  */
 export type BuildOptions = {
-  readonly serviceCidrs?: readonly Prefix[]
-  readonly podCidrs?: readonly Prefix[]
-  readonly isLive?: boolean
+  readonly serviceCidrs?: readonly Prefix[] | undefined
+  readonly podCidrs?: readonly Prefix[] | undefined
+  readonly isLive?: boolean | undefined
   /** Gaps found while the objects were read. */
   readonly gaps?: readonly Gap[]
   /** Receives each object before it is parsed. */

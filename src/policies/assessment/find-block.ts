@@ -19,6 +19,7 @@ import { addNeed, apiServerEnd, type End, type Need, namespacesOf, needTitle } f
 import { endOf, type NeedSources } from '#policies/needs/recorded-needs'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import { copiedDecisionsAt, copiesOf } from '#policies/store/copied-decisions'
+import { outlineOf, parseTextOf, type StoredFile } from '#policies/store/decision-store'
 import type { Decisions } from '#policies/store/decisions'
 import { decisionsOfFiles } from '#policies/store/join-decisions'
 import { collectEvidence, type Evidence } from './collect-evidence'
@@ -57,6 +58,7 @@ const parseFiles = memoize(decisionsOfFiles)
 /** Returns the finder for connections that are blocked on purpose, if the input has a denial or a guarantee. */
 export function createBlockFinder(context: Context, collect: () => Evidence): BlockFinder | undefined {
   const { decisionFiles } = context.options
+  if (decisionFiles?.length && !decisionFiles.some(hasDenial)) return undefined
   // The repository outranks the cluster's copies.
   const ofFiles = decisionFiles?.length ? [parseFiles(decisionFiles)] : undefined
   const sets = ofFiles ?? [...copiesOf(context.cluster).values()].map(({ decisions }) => decisions)
@@ -92,6 +94,11 @@ export function createBlockFinder(context: Context, collect: () => Evidence): Bl
       return [...needs.values()].map(ofNeed).find(Boolean)
     },
   }
+}
+
+function hasDenial(file: StoredFile): boolean {
+  const { decisions, patterns } = parseTextOf(file)
+  return [...decisions, ...patterns, ...outlineOf(file).connections].some(({ verb }) => verb === 'deny')
 }
 
 /** Returns a need with only this pair. It has the key of the recorded need that the pair belongs to. */

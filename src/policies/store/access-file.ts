@@ -25,21 +25,28 @@ import { linesOutside } from './permits'
 
 export const accessFormat = 3
 
-export type AccessFile = StoredAccess & {
+/** What a file says before its connections are expanded, which takes most of the time. */
+export type AccessOutline = Omit<StoredAccess, 'lines'> & {
   /** Undefined for an empty file. */
   readonly format: number | undefined
   /** `namespaces` has only those whose lines are of the present format. */
   readonly context: LineContext
   readonly hasPlatform: boolean
-  readonly rows: readonly StoredRow[]
-  readonly olderRows: readonly (Annotated & { readonly line: AccessLine })[]
-  readonly patterns: readonly StatedPattern[]
+  /** The `allow`, `wait` and `deny` lines. */
+  readonly connections: readonly Statement[]
   readonly groups: readonly StatedGroup[]
   /** The comments of the other lines, by `keyOfHead`. */
   readonly notes: ReadonlyMap<string, Annotated>
   /** The comments that are not directly above a line. */
   readonly comments: readonly string[]
 }
+
+export type AccessFile = Omit<AccessOutline, 'connections'> &
+  StoredAccess & {
+    readonly rows: readonly StoredRow[]
+    readonly olderRows: readonly (Annotated & { readonly line: AccessLine })[]
+    readonly patterns: readonly StatedPattern[]
+  }
 
 /** One line, without its remark. `comments` are the lines directly above it. */
 export type Annotated = { readonly text: string; readonly remark: string; readonly comments: readonly string[] }
@@ -62,6 +69,10 @@ const verbs = [...accessVerbs, 'format', 'platform', 'namespace', 'group', 'work
 
 /** Parses the file, and throws for a line that it cannot read. `path` names the file in errors. */
 export function parseAccessFile(text: string, path: string): AccessFile {
+  return expandOutline(parseAccessOutline(text, path))
+}
+
+export function parseAccessOutline(text: string, path: string): AccessOutline {
   const { statements, comments } = splitStatements(text, path)
   const byVerb = groupBy(statements, ({ verb }) => verb)
   const stated = (byVerb.get('format') ?? []).map(({ rest, place }) => parseFormat(rest, accessFormat, place))
@@ -92,7 +103,23 @@ export function parseAccessFile(text: string, path: string): AccessFile {
   }
   const groups = parseHeads(byVerb.get('group') ?? [], ({ rest, place }) => parseGroupLine(rest, place))
   for (const statement of byVerb.get('format') ?? []) comments.push(...statement.comments)
-  const connections = statements.filter(({ verb }) => accessVerbs.some((one) => one === verb))
+  const unconverted = [...older.keys()].filter((name) => !context.namespaces.has(name))
+  return {
+    format,
+    namespaces: [...context.namespaces.keys(), ...unconverted],
+    olderNamespaces: unconverted.filter((name) => older.get(name) === 1),
+    context,
+    hasPlatform: platform !== undefined,
+    connections: statements.filter(({ verb }) => accessVerbs.some((one) => one === verb)),
+    groups,
+    notes,
+    comments,
+  }
+}
+
+/** Throws for a connection that it cannot read. */
+export function expandOutline({ connections, ...outline }: AccessOutline): AccessFile {
+  const { context, namespaces } = outline
   const limit = limitCombinations()
   const rows = connections.flatMap((statement) =>
     isOlderLine(statement.text) ? [] : parseStoredRow(context, statement, limit),
@@ -103,8 +130,7 @@ export function parseAccessFile(text: string, path: string): AccessFile {
     limit(line.clients.length * line.servers.length * line.ports.length, statement.place)
     return { ...statement, remark: '', line }
   })
-  const unconverted = [...older.keys()].filter((name) => !context.namespaces.has(name))
-  const namespaces = [...context.namespaces.keys(), ...unconverted]
+  const unconverted = namespaces.filter((name) => !context.namespaces.has(name))
   const lines = [
     ...[...context.namespaces.values()].flatMap((line) => dnsLinesOf(line, context.platform)),
     ...rows.flatMap((row) => row.lines),
@@ -114,20 +140,7 @@ export function parseAccessFile(text: string, path: string): AccessFile {
       unconverted,
     ),
   ]
-  return {
-    format,
-    namespaces,
-    olderNamespaces: unconverted.filter((name) => older.get(name) === 1),
-    lines,
-    context,
-    hasPlatform: platform !== undefined,
-    rows,
-    olderRows,
-    patterns: rows.flatMap(({ patterns }) => patterns),
-    groups,
-    notes,
-    comments,
-  }
+  return { ...outline, lines, rows, olderRows, patterns: rows.flatMap(({ patterns }) => patterns) }
 }
 
 /** A person who starts a file need not type its format. Every release has written one, so other files have lost it. */

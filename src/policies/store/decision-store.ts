@@ -3,8 +3,8 @@
 import { getOrAdd } from '#base/get-or-add'
 import { invariant } from '#base/invariant'
 import { memoize } from '#base/memoize'
-import type { AccessFile } from './access-file'
-import { parseAccessFile } from './access-file'
+import type { AccessFile, AccessOutline } from './access-file'
+import { expandOutline, parseAccessOutline } from './access-file'
 import { accessPathOf, decisionsPathOf, isDecisionsFile } from './decisions'
 import type { DecisionsFile } from './decisions-text'
 import { parseDecisions } from './decisions-text'
@@ -123,15 +123,21 @@ export const parseDecisionsOf = memoize((file: StoredFile): DecisionsFile => {
 })
 
 export function parseAccessOf(file: StoredFile): AccessFile {
-  return getOrAdd(knownAccess, file, () => parseAccessFile(file.access ?? '', accessPathOf(file.path)))
+  return expandOnce(outlineOf(file))
 }
 
-const knownAccess = new WeakMap<StoredFile, AccessFile>()
+const expandOnce = memoize(expandOutline)
+
+export function outlineOf(file: StoredFile): AccessOutline {
+  return getOrAdd(knownOutlines, file, () => parseAccessOutline(file.access ?? '', accessPathOf(file.path)))
+}
+
+const knownOutlines = new WeakMap<StoredFile, AccessOutline>()
 
 /** Returns the file with other decisions. Its access is not parsed again. */
 export function withDecisionsText(file: StoredFile, text: string | undefined): StoredFile {
   const edited = { ...file, text }
-  const access = knownAccess.get(file)
-  if (access !== undefined) knownAccess.set(edited, access)
+  const outline = knownOutlines.get(file)
+  if (outline !== undefined) knownOutlines.set(edited, outline)
   return edited
 }

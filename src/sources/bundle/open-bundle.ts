@@ -18,6 +18,7 @@ import {
   printMegabytes,
   type ReadOptions,
   readPath,
+  readTreeFile,
 } from '../read-text'
 import { isSideline } from '../repository/find-units'
 import { logName, objectsName } from './read-bundle'
@@ -76,7 +77,12 @@ export async function filesOfDirectory(
   const root = await realpath(directory)
   return names.map((name) => {
     const path = relative(directory, name)
-    return { name, path, open: () => openRegularFile(join(root, path)), read: () => readPath(name, options, progress) }
+    return {
+      name,
+      path,
+      open: () => openRegularFile(join(root, path)),
+      read: () => readTreeFile(name, options, progress),
+    }
   })
 }
 

@@ -1,7 +1,6 @@
 /** Reads kustomizations and every kustomization that they include, to learn which files belong to each. */
 
-import { existsSync, statSync } from 'node:fs'
-import { readFile } from 'node:fs/promises'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { isRecord } from '#base/json'
 import { parseYaml } from '#objects/manifests/text/parse-yaml'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
@@ -323,10 +322,10 @@ export async function readDocuments(file: string): Promise<readonly RawRecord[]>
   return parseDocuments((await readSmallFile(file)) ?? '')
 }
 
-/** Returns the text of a readable, regular file. Reading a pipe or a device could block. */
+/** Returns the text of a readable, regular file. Reading a pipe or a device could block. An asynchronous read would cost several times the CPU time. */
 export async function readSmallFile(file: string): Promise<string | undefined> {
   try {
-    return statSync(file).isFile() ? await readFile(file, 'utf8') : undefined
+    return statSync(file).isFile() ? readFileSync(file, 'utf8') : undefined
   } catch {
     return undefined
   }

@@ -2,6 +2,7 @@
 
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
 import { contextWithMesh, isMeshGap } from '#diagnosis/context/mesh'
@@ -215,8 +216,6 @@ function isDeliberate({ context: { cluster }, units }: Scope, policy: NetworkPol
 function isSparePort(cluster: Cluster, policy: NetworkPolicy, path: string | undefined): boolean {
   const rule = [...policy.ingress, ...policy.egress].find(({ ports }) => ports.some((one) => one.path === path))
   const pods = podsByNamespace(cluster).get(policy.meta.namespace) ?? []
-  const portsOf = (some: readonly Pod[]): readonly ContainerPort[] =>
-    some.flatMap(({ containers }) => containers.flatMap(({ ports }) => ports))
   const isIn = (rules: typeof policy.ingress, { name, containerPort }: ContainerPort): boolean =>
     rules.some(({ ports }) =>
       ports.some((one) => one.path !== path && (one.port === containerPort || one.port === name)),
@@ -226,3 +225,7 @@ function isSparePort(cluster: Cluster, policy: NetworkPolicy, path: string | und
   const selected = pods.filter(({ meta }) => matchesSelector(policy.podSelector, meta.labels))
   return policy.ingress.includes(rule) && portsOf(selected).every((port) => isIn(policy.ingress, port))
 }
+
+const portsOf = memoize((pods: readonly Pod[]): readonly ContainerPort[] =>
+  pods.flatMap(({ containers }) => containers.flatMap(({ ports }) => ports)),
+)

@@ -1,6 +1,6 @@
 /** The data that lint checks share: pod classes, other possible peers, and the pods that each policy selects. */
 
-import { groupBy } from '#base/group-by'
+import { addToGroup, groupBy } from '#base/group-by'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import { isTerminated } from '#network/policy/evaluate/endpoint-facts'
 import { classOf, type PolicyIndex } from '#network/policy/evaluate/prepare-policies'
@@ -9,7 +9,8 @@ import type { CompiledPolicy, Direction, MatchCertainty, PeerMatch } from '#netw
 import type { Pod } from '#objects/model/pod'
 import { findExternalRanges } from '../matrix/external-ranges'
 
-export type PodClass = { readonly endpoint: EndpointClass; readonly pods: readonly Pod[] }
+/** `place` is its index in `LintContext.pods`. */
+export type PodClass = { readonly endpoint: EndpointClass; readonly pods: readonly Pod[]; readonly place: number }
 
 export type LintContext = {
   readonly policyIndex: PolicyIndex
@@ -20,6 +21,8 @@ export type LintContext = {
   readonly others: readonly EndpointClass[]
   /** The groups of equivalent pods that a policy selects. */
   readonly subjectsOf: (policy: CompiledPolicy) => readonly PodClass[]
+  /** Returns the groups of pods that a peer may match, in any order. */
+  readonly candidatesOf: (peer: PeerMatch) => readonly PodClass[]
   readonly policiesOf: (subject: PodClass, direction: Direction) => readonly CompiledPolicy[]
   readonly match: (peer: PeerMatch, of: EndpointClass) => MatchCertainty
 }
@@ -28,7 +31,7 @@ export function createLintContext(policyIndex: PolicyIndex): LintContext {
   const { cluster, semantics } = policyIndex
   const running = [...cluster.pods.values()].filter((pod) => !isTerminated(pod))
   const members = groupBy(running, (pod) => classOf(policyIndex, { kind: 'pod', pod }))
-  const pods = [...members].map(([endpoint, own]) => ({ endpoint, pods: own }))
+  const pods = [...members].map(([endpoint, own], place) => ({ endpoint, pods: own, place }))
   const nodes = [...cluster.nodes.values()].map((node) => classOf(policyIndex, { kind: 'node', node }))
   const outside = (['ipv4', 'ipv6'] as const).flatMap((family) => findExternalRanges(policyIndex).all(family))
   const addresses = outside.map(({ example }) => classOf(policyIndex, { kind: 'address', ip: example }))
@@ -43,8 +46,21 @@ export function createLintContext(policyIndex: PolicyIndex): LintContext {
     pods,
     others: [...new Set([...nodes, ...addresses])],
     subjectsOf: (policy) => subjects.get(policy)?.map(({ one }) => one) ?? [],
+    candidatesOf: semantics.usesLabelSelectors ? indexByLabel(pods) : () => pods,
     policiesOf,
     match: (peer, of) => semantics.matchPeer(peer, of),
+  }
+}
+
+/** Looks up a peer by one label of its selector. Host-network pods have the labels of their node here, so they always remain. */
+function indexByLabel(pods: readonly PodClass[]): LintContext['candidatesOf'] {
+  const byLabel = new Map<string, PodClass[]>()
+  for (const group of pods)
+    for (const label of Object.entries(group.endpoint.labels)) addToGroup(byLabel, String(label), group)
+  const onHosts = pods.filter(({ endpoint }) => endpoint.kind !== 'pod')
+  return (peer) => {
+    const [label] = peer.kind === 'pods' ? Object.entries(peer.pods.matchLabels) : []
+    return label === undefined ? pods : onHosts.concat(byLabel.get(String(label)) ?? [])
   }
 }
 

@@ -32,7 +32,10 @@ function targetsOf(context: LintContext, policy: CompiledPolicy, { peers }: Poli
   const mayBeSystem = (peer: PeerMatch): boolean =>
     peer.kind === 'pods' && 'selector' in peer.namespaces && matchesSelector(peer.namespaces.selector, system)
   if (lacksSystemPods && peers.some(mayBeSystem)) return undefined
-  return podsOf(context.pods.filter(({ endpoint }) => peers.some((peer) => context.match(peer, endpoint) !== 'no')))
+  const matched = peers.flatMap((peer) =>
+    context.candidatesOf(peer).filter(({ endpoint }) => context.match(peer, endpoint) !== 'no'),
+  )
+  return podsOf([...new Set(matched)].sort((a, b) => a.place - b.place))
 }
 
 /** Container ports are only informational, so pods that declare none give no finding. */

@@ -6,6 +6,7 @@ import { shellCommand } from '#base/shell-command'
 import { compareText, joinWithLimit } from '#base/text'
 import type { EndpointSelector } from '#network/cilium/identities/endpoint-selector'
 import { ciliumPeerOf, ciliumSubjectOf } from '#network/cilium/policy/compile/rule'
+import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import type { CompiledPolicy, NamespaceMatch, PeerMatch, SubjectMatch } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf, type Labels, type Meta, refOf } from '#objects/model/meta'
@@ -129,11 +130,12 @@ function lintPeers(context: LintContext, policy: CompiledPolicy, peers: readonly
   return [...unknown, ...[...missed.values()].flatMap((peer) => lintPeer(context, policy, peer))]
 }
 
-function isMet({ pods, others, match }: LintContext, peer: PeerMatch): boolean {
+function isMet({ candidatesOf, others, match }: LintContext, peer: PeerMatch): boolean {
   if (peer.kind !== 'pods' && peer.kind !== 'nodes' && peer.kind !== 'own') return true
   const own = peer.kind === 'own' ? ciliumPeerOf(peer) : undefined
   if (own !== undefined && 'selector' in own && isReserved(own.selector)) return true
-  return pods.some(({ endpoint }) => match(peer, endpoint) !== 'no') || others.some((one) => match(peer, one) !== 'no')
+  const mayMatch = (endpoint: EndpointClass): boolean => match(peer, endpoint) !== 'no'
+  return candidatesOf(peer).some(({ endpoint }) => mayMatch(endpoint)) || others.some(mayMatch)
 }
 
 /** Reserved identities, such as `health` and `world`, exist without being objects in the input. */

@@ -2,6 +2,8 @@
 
 import { type Finding, printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
+import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import type { CompiledPolicy, PolicyRule } from '#network/policy/rules/policy-rule'
 import { lintFinding } from '../findings'
 import { coversRule, coversSubject } from './covers'
@@ -77,10 +79,20 @@ type Setting = {
 function indexBySubject(rules: readonly RuleInPolicy[]): (policy: CompiledPolicy) => readonly Indexed[] {
   const bySubject = new Map<string, readonly Indexed[]>()
   const placed = rules.map(({ policy, rule }, place): Indexed => ({ policy, rule, place }))
-  return (policy) => {
-    const key = JSON.stringify({ ...policy.subject, path: '', detail: '' })
-    return getOrAdd(bySubject, key, () => placed.filter((other) => coversSubject(other.policy.subject, policy.subject)))
-  }
+  const byNamespace = groupBy(placed, ({ policy }) => namespaceOfSubject(policy))
+  const candidatesIn = (namespace: string | undefined): readonly Indexed[] =>
+    namespace === undefined ? placed : [namespace, undefined].flatMap((name) => byNamespace.get(name) ?? [])
+  return memoize((policy: CompiledPolicy) =>
+    getOrAdd(bySubject, JSON.stringify({ ...policy.subject, path: '', detail: '' }), () =>
+      candidatesIn(namespaceOfSubject(policy))
+        .filter((other) => coversSubject(other.policy.subject, policy.subject))
+        .sort((a, b) => a.place - b.place),
+    ),
+  )
+}
+
+function namespaceOfSubject({ subject }: CompiledPolicy): string | undefined {
+  return subject.kind === 'pods' && 'name' in subject.namespaces ? subject.namespaces.name : undefined
 }
 
 function idleInTiers(one: RuleInPolicy, setting: Setting): IneffectiveRule | undefined {
