@@ -196,7 +196,33 @@ describeLab('policy apply on an API server', () => {
       status: 1,
       out: expect.stringContaining('policy apply policies --adopt'),
     })
+    expect((await apply([api, deny], '--dry-run')).out).toContain('policy apply policies --adopt --dry-run')
     await expectApplied([api, deny], '--adopt')
+  })
+
+  test('an import takes the policies of kubectl, leaves that of Helm, and its apply changes no access', async () => {
+    const ofHelm = withMetadata(networkPolicy('chart', admitting('web', 'db')), {
+      labels: { 'app.kubernetes.io/managed-by': 'Helm' },
+      annotations: { 'meta.helm.sh/release-name': 'chart', 'meta.helm.sh/release-namespace': 'shop' },
+    })
+    await lab.apply([api, deny])
+    await create(db, ofHelm)
+    const before = accessOf(await settle())
+    const run = (line: string) => runInLab(lab, line.split(' '))
+    const imported = await run('policy import imported -o json')
+    expect(imported.status, imported.all).toBe(0)
+    const report = JSON.parse(imported.out)
+    expect(report.imported.map(({ policy }: Json) => policy.name).sort()).toEqual(['api', 'db', 'deny'])
+    expect(report.staying).toMatchObject([{ policy: { name: 'chart' }, reason: { kind: 'owned' } }])
+
+    const plan = await run('policy apply imported --dry-run -o json')
+    expect(JSON.parse(plan.out), plan.all).toMatchObject({ opens: { count: 0 }, closes: { count: 0 }, refusals: [] })
+    const applied = await run('policy apply imported --yes --wait 0s')
+    expect(applied.status, applied.all).toBe(0)
+    await lab.kubectl(['-n', 'shop', 'delete', 'networkpolicy', 'api', 'db', 'deny', '--ignore-not-found'])
+    expect(accessOf(await settle())).toEqual(before)
+    expect(await appliedNames()).toContain('chart')
+    expect((await run('policy apply imported --dry-run')).status).toBe(0)
   })
 
   test('a crossed connection, a rejected policy, a full quota and a dropped default deny change nothing', async () => {

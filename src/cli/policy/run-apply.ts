@@ -162,6 +162,8 @@ function layoutOf(directory: string, flags: ApplyCommandFlags, cluster: string):
         ...permits,
         keepsTrial ? ofTrial : '',
         added,
+        // A command that is pasted from a dry run must not write.
+        flags.dryRun ? '--dry-run' : '',
       ]
       return words.filter((word) => word !== '').join(' ')
     },
