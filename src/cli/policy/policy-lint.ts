@@ -21,11 +21,18 @@ type LintOptions = ContextFlags & {
 }
 
 export function addPolicyLint(policy: Command, { io, end }: CommandContext): void {
-  const command = policy.command('lint').description('Find mistakes in policies')
+  const command = policy
+    .command('lint')
+    .description('Find mistakes in policies')
+    .argument('[DIR]', 'The directory of the policies, or of their cluster')
   addEngineOptions(addRepositoryOptions(addObjectOptions(command)))
     .option('-n, --namespace <name>', 'Only the policies of this namespace, and cluster-wide ones', asNamespace)
     .addOption(outputOption(['wide']))
-    .action(async ({ namespace, ...options }: LintOptions) => {
+    .action(async (directory: string | undefined, { namespace, ...flags }: LintOptions) => {
+      const options =
+        directory === undefined
+          ? flags
+          : { ...flags, from: await (await import('./lint-sources')).lintSourcesOf(directory, flags) }
       const report = queryLint(await readContext(io, options, { command: 'policy lint' }), namespace)
       const style = { ...terminalStyle(io), isWide: options.output === 'wide' }
       const text = (): string =>
