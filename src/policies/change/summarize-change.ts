@@ -100,10 +100,13 @@ function answerOfWait({ before, after: { lasting } }: Change, { id }: WaitingRow
   return verdict === 'denied' ? 'blocked' : 'unknown'
 }
 
-export function measureChange({ before, after, touched }: Change): ChangeExposure | undefined {
+export function measureChange({ before, after, touched, states }: Change): ChangeExposure | undefined {
   if (touched.length === 0) return undefined
   const scope = new Set(touched)
-  return { applied: measureExposure(before.lasting, scope), files: measureExposure(after.lasting, scope) }
+  return {
+    applied: measureExposure(before.lasting, scope),
+    files: measureExposure(after.lasting, scope, states.retired),
+  }
 }
 
 export function summarizeChange(change: Change): ChangeSummary {

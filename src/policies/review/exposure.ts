@@ -10,7 +10,7 @@ import type { WorkloadEndpoint } from '#network/policy/matrix/matrix'
 import { workloadPairRows } from '#network/policy/matrix/workload-pair-rows'
 import { addressClasses, publicSamples } from '#policies/items/wide-rules'
 import { type PodGroup, statedGroupOf } from '#policies/record/pod-groups'
-import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
+import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
 import type { Ledger } from '#policies/standing/ledger'
 
@@ -26,9 +26,14 @@ type Policies = Pick<Ledger, 'policyIndex' | 'inventory' | 'endpointOf' | 'later
 /**
  * Counts the present workloads and those that come back, with the labels that the repository gives them. It leaves out those on the host network, to
  * which policies do not apply. With `namespaces`, a pair counts if either end is in one of them.
+ * `removed` has the workloads that a change deletes or renames, whose old pods the assessment still has.
  */
-export function measureExposure(policies: Policies, namespaces?: ReadonlySet<string>): Exposure {
-  const { workloads, rowsOf, internetClients } = evaluateWorkloads(policies, namespaces)
+export function measureExposure(
+  policies: Policies,
+  namespaces?: ReadonlySet<string>,
+  removed?: ReadonlySet<string>,
+): Exposure {
+  const { workloads, rowsOf, internetClients } = evaluateWorkloads(policies, namespaces, removed)
   return {
     pairs: workloads.reduce((sum, source) => sum + rowsOf(source).length, 0),
     internetClients: internetClients.length,
@@ -65,11 +70,15 @@ type Evaluated = {
   readonly internetClients: readonly PodOwner[]
 }
 
-function evaluateWorkloads(policies: Policies, namespaces: ReadonlySet<string> | undefined): Evaluated {
+function evaluateWorkloads(
+  policies: Policies,
+  namespaces: ReadonlySet<string> | undefined,
+  removed?: ReadonlySet<string>,
+): Evaluated {
   const { policyIndex, inventory } = policies
   const endpointOf = (owner: PodOwner): AuditEndpoint => policies.laterPodsOf(owner)[0] ?? policies.endpointOf(owner)
   const isInScope = ({ namespace }: { readonly namespace: string }): boolean => namespaces?.has(namespace) ?? true
-  const owners = countedOwners(inventory)
+  const owners = countedOwners(inventory).filter((owner) => !removed?.has(printOwner(owner)))
   const addressOf = addressFinder(inventory)
   const workloads = owners.map(
     (owner): WorkloadEndpoint => ({

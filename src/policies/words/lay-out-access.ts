@@ -37,11 +37,10 @@ export function layOutAccess(
   access: readonly FoldedAccess[],
   isComplete: boolean,
   hasRecord: boolean,
+  following: readonly FoldedAccess[],
 ): readonly Block[] {
-  const table = (change: FoldedAccess['change'], text: string, lastUse?: string): readonly Block[] => {
-    const all = access
-      .filter((row) => row.change === change)
-      .sort((a, b) => (b.lastUsed ?? '').localeCompare(a.lastUsed ?? ''))
+  const table = (pairs: readonly FoldedAccess[], text: string, lastUse?: string): readonly Block[] => {
+    const all = [...pairs].sort((a, b) => (b.lastUsed ?? '').localeCompare(a.lastUsed ?? ''))
     if (all.length === 0) return []
     const rows = (isComplete ? all : all.slice(0, maxRows)).map(
       ({ src, dst, before, after, lastUsed, awaitsDeletion }) => [
@@ -58,10 +57,13 @@ export function layOutAccess(
       ...(all.length > rows.length ? [{ kind: 'rows', rows: more } as const] : []),
     ]
   }
+  const withChange = (change: FoldedAccess['change']): readonly FoldedAccess[] =>
+    access.filter((row) => row.change === change)
   return [
-    ...table('added', 'Access gained'),
-    ...table('removed', 'Access lost', hasRecord ? 'LAST USED' : undefined),
-    ...table('changed', 'Ports changed', hasRecord ? 'LAST USE OF A LOST PORT' : undefined),
+    ...table(withChange('added'), 'Access gained'),
+    ...table(withChange('removed'), 'Access lost', hasRecord ? 'LAST USED' : undefined),
+    ...table(withChange('changed'), 'Ports changed', hasRecord ? 'LAST USE OF A LOST PORT' : undefined),
+    ...table(following, 'Access under a new name'),
   ]
 }
 

@@ -7,6 +7,7 @@ import { isLeftOver, needsRecord } from '#policies/change/account'
 import type { AllowedAccess } from '#policies/change/allowed-access'
 import type { ChangedRule } from '#policies/change/changed-rules'
 import { type FoldedAccess, foldAccess } from '#policies/change/fold-access'
+import { splitRenamedAccess } from '#policies/change/renamed-access'
 import type { ChangedDecision, ChangeItem, ChangeReview } from '#policies/change/review-change'
 import type { ChangeSummary } from '#policies/change/summarize-change'
 import type { DenialResult } from '#policies/review/checked-denials'
@@ -61,7 +62,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     ? { ...given, summary: { ...given.summary, unmatched: [], hasOrdinaryRules: false } }
     : given
   const { status, exposure, items, findings, isUnrecorded = false } = change
-  const access = foldAccess(change.access)
+  const { changed: access, following } = splitRenamedAccess(foldAccess(change.access), change.renamed ?? [])
   // Without a record, there is no evidence to list, and the input can lack most pods.
   const allowed = layout.isPullRequest && !isUnrecorded ? change.summary.allowed : undefined
   const cuts = items.filter(({ kind }) => kind === 'denied')
@@ -75,7 +76,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
       ...wordCuts(cuts),
       ...wordLostDns(items),
       ...wordWeakenedGuarantees(change.summary.patterns),
-      ...wordHeadline(change, access, unjudged.length > 0),
+      ...wordHeadline(change, access, following, unjudged.length > 0),
       ...unjudged,
     ]),
     ...field('Wrote', wordWritten(layout.written)),
@@ -104,6 +105,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
       besideClosed(access, allowed?.closed ?? []),
       layout.isWide || layout.isBrief === true,
       !isUnrecorded,
+      following,
     ),
     ...(layout.isWide ? layOutAccount(change.account) : []),
     gap,
@@ -128,7 +130,12 @@ function wordLostDns(items: readonly ChangeItem[]): readonly string[] {
   return subjects.length === 0 ? [] : [`DNS stops for ${joinWithLimit([...new Set(subjects)], 2)}.`]
 }
 
-function wordHeadline(review: ChangeReview, access: readonly FoldedAccess[], hasUnjudged: boolean): readonly string[] {
+function wordHeadline(
+  review: ChangeReview,
+  access: readonly FoldedAccess[],
+  following: readonly FoldedAccess[],
+  hasUnjudged: boolean,
+): readonly string[] {
   const { items, trials, policies, findings, summary, account, meshObjects, entrances, rules = [] } = review
   const count = (change: FoldedAccess['change']): number => access.filter((row) => row.change === change).length
   const pairs = (change: FoldedAccess['change'], one: string, many: string): string | false =>
@@ -138,6 +145,8 @@ function wordHeadline(review: ChangeReview, access: readonly FoldedAccess[], has
     closed.length > 0 &&
       `The change closes ${closed.length > 2 ? counted(closed.length, 'namespace') : joinWithLimit(closed)}.`,
     trials.length > 0 && `The change starts ${counted(trials.length, 'trial')}.`,
+    following.length > 0 &&
+      `${counted(following.length, 'client-server pair keeps its', 'client-server pairs keep their')} access under a new name.`,
     pairs('added', 'gains access', 'gain access'),
     // The summary has the figures of a namespace that is closed.
     closed.length === 0 && pairs('removed', 'loses access', 'lose access'),
