@@ -218,6 +218,35 @@ describe('policy remove', () => {
   )
 })
 
+describe('policy compile --check', () => {
+  test('has no remark on imported lines that match their pods', async () => {
+    const mill = await importedMill()
+    expect((await mill.run('policy', 'compile', '.', '--check')).out).toMatch(/^OK +The policies follow the lines.\n$/)
+  })
+
+  test.each([
+    ['{team=store}/app=silo', '{team=store}/app=sillo', 'no pod of {team=store}/app=sillo'],
+    ['{team=store}/app=silo', '{team=stroe}/app=silo', 'no pod of {team=stroe}/app=silo'],
+    ['mill/app=grinder+sifter:', 'mill/tier=back:', 'no pod of mill/tier=back'],
+    [':sql,stats', ':psql,stats', 'has a port named psql'],
+  ])('names an imported line whose %s became %s', async (old, typed, remark) => {
+    const mill = await importedMill()
+    mill.write('portolan-access.txt', mill.read('portolan-access.txt').replace(old, typed))
+    for (const flags of [[], ['--check']]) {
+      const { code, out } = await mill.run('policy', 'compile', '.', ...flags)
+      expect([code, out.replaceAll(/\s+/g, ' ')]).toEqual([0, expect.stringContaining(remark)])
+    }
+  })
+})
+
+test('policy lint takes a directory of policies, and finds its workloads in the repository', async () => {
+  const mill = await importedMill({ '.git/HEAD': 'ref: refs/heads/main\n' })
+  mill.write('policies/mill/typo.yaml', policy('mill/typo', ingressOf('hopper', '{ports: [{port: psql}]}')))
+  for (const directory of ['.', './policies/mill'])
+    expect((await mill.run('policy', 'lint', directory)).out).toContain('[policy.no-such-port]')
+  expect(await mill.run('policy', 'lint', './absent')).toMatchObject({ code: 2 })
+})
+
 test('the review of a directory without workloads prints the review of its repository', async () => {
   const mill = await importedMill({ '.git/HEAD': 'ref: refs/heads/main\n' })
   const { code, err } = await mill.run('policy', 'review', './policies', '-A', '--base', '../base')

@@ -183,6 +183,8 @@ describe('a pull request', () => {
     expect([works(mill, call[0], call[1]), works(mill, 'mill/grinder', 'store/silo')]).toEqual([true, true])
     const passed = await checkChange(mill)
     expect(passed).toMatchObject({ code: 0 })
+    expect(passed.out.replaceAll(/\s+/g, ' ')).toContain('1 client-server pair keeps its access under a new name.')
+    expect(passed.out).not.toMatch(/(?:gains|loses)\s+access|pairs that can connect/)
     const plan = await mill.run('policy', 'apply', '.', '--dry-run', '--from', '../base', '-o', 'json')
     expect(JSON.parse(plan.out)).toMatchObject({
       opens: { count: 1, listed: [{ client: call[0], server: call[1], ports: 'TCP 5432' }] },
@@ -193,6 +195,57 @@ describe('a pull request', () => {
     await runPrinted(mill, passed.out, 'remove --workload')
     expect([works(mill, call[0], call[1]), works(mill, 'mill/grinder', 'store/silo')]).toEqual([true, false])
     expect(await checkChange(mill)).toMatchObject({ code: 0, out: expect.stringMatching(/^READY/) })
+  })
+
+  test.each([
+    ['mill/hopper', 'store/silo:5432', 'store/silo', 'store/bin'],
+    ['mill/grinder', 'mill/hopper:5432', 'mill/grinder', 'mill/crusher'],
+  ])('that allows %s to call %s fails once a rename of %s is merged too', async (client, server, former, next) => {
+    const mill = await closedMill()
+    mill.write(`apps/${former}.yaml`, deployment(next, served))
+    const renaming = await mill.run('policy', 'compile', '.', '--rename', `${former}=${next}`)
+    expect(renaming).toMatchObject({ code: 0 })
+    const check = () => mill.run('policy', 'compile', '.', '--check')
+    expect(await check()).toMatchObject({ code: 0, out: expect.stringContaining(`remove --workload ${former}`) })
+    mill.merge()
+
+    await mill.run('policy', 'allow', client, server, '.')
+    const [failed, review] = [await check(), await mill.run('policy', 'review', '.', '-A')]
+    for (const { code, out } of [failed, review, await checkChange(mill)])
+      expect([code, out.replaceAll(/\s+/g, ' ')]).toEqual([1, expect.stringContaining(`was renamed to ${next}`)])
+    await runPrinted(mill, failed.out, '--rename')
+    const [from, to] = [client, server.split(':')[0]].map((end) => end.replace(former, next))
+    expect([works(mill, from, to), (await check()).code]).toEqual([true, 0])
+  })
+
+  test('that renames a workload can take the old name back, and deny one of its connections', async () => {
+    const mill = await closedMill()
+    const rename = async (former: string, next: string): Promise<void> => {
+      mill.write('apps/mill/grinder.yaml', deployment(next))
+      expect(await mill.run('policy', 'compile', '.', '--rename', `${former}=${next}`)).toMatchObject({ code: 0 })
+    }
+    await rename('mill/grinder', 'mill/crusher')
+    await rename('mill/crusher', 'mill/grinder')
+    expect(
+      mill.lines('policies/mill/portolan-access.txt', 'workload').filter((line) => line.includes('renamed=')),
+    ).toEqual(['workload mill/crusher Deployment app=crusher | renamed=mill/grinder'])
+    await mill.run('policy', 'block', 'mill/grinder', 'store/silo', '.')
+    expect(await mill.run('policy', 'compile', '.', '--check')).toMatchObject({ code: 0 })
+  })
+
+  test('that moves a workload into an open namespace needs no line for a call that no policy limits', async () => {
+    const mill = await closedMill()
+    await mill.run('policy', 'allow', 'mill/grinder', '198.51.100.0/24:443', '.')
+    mill.write('apps/mill/grinder.yaml', deployment('yard/grinder'))
+    expect(await mill.run('policy', 'compile', '.', '--rename', 'mill/grinder=yard/grinder')).toMatchObject({ code: 0 })
+  })
+
+  test('that was merged without the manifest of a workload passes the check of the files, which names it', async () => {
+    const mill = await closedMill()
+    mill.remove('apps/mill/grinder.yaml')
+    const checked = await mill.run('policy', 'compile', '.', '--check')
+    expect(checked).toMatchObject({ code: 0, out: expect.stringContaining('no pod of mill/grinder') })
+    expect((await mill.run('policy', 'review', '.', '-A')).out).toMatch(/^No match .*grinder/m)
   })
 
   test('that renames a workload passes on its denials', async () => {

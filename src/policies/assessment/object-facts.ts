@@ -27,6 +27,7 @@ import { keyOfWorkload } from '#policies/store/lines/workload-line'
 import type { ClusterAssessment } from './assess-cluster'
 import { hasDnsOutside, selectsPod } from './assessed-access'
 import { isRunningCluster, showsPlatform } from './cluster-platform'
+import { findPods } from './find-pods'
 import { cutsOfPattern } from './stated-cuts'
 
 export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
@@ -47,7 +48,9 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
     hasDnsOutside: (servers) => hasDnsOutside(assessment, servers),
     namespaces: () => [...assessment.namespaces, ...context.cluster.namespaces.keys()],
     services: () => [...inventory.index.servicesByName.keys()],
-    hasWorkloads: () => inventory.byKey.size > 0,
+    hasWorkloads: (namespace) =>
+      namespace === undefined ? inventory.byKey.size > 0 : inventory.byLabel.has(namespace),
+    findPods: (end) => findPods(assessment, end),
     isRunning: () => isRunningCluster(assessment),
     showsAddresses: () =>
       isRunningCluster(assessment) || inventory.index.services.some(({ addresses }) => addresses.length > 0),

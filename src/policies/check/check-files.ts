@@ -21,10 +21,12 @@ import {
 import { checkGuarantees } from './check-guarantees'
 import { conflictsOfInheritedRules } from './check-inherited-rules'
 import { checkOtherEnds } from './check-other-ends'
+import { checkRenamed } from './check-renamed'
 import { conflictsOfRules } from './check-rules'
 import { checkWaysOfAllowed } from './check-ways'
 import { compareSource } from './compare-source'
 import { conflictsOfWorkloads } from './compare-workloads'
+import { findIdleLines } from './find-idle-lines'
 import type { CheckedFiles, ObjectFacts } from './known-ends'
 import { rejectBrokenFiles } from './reject-broken-files'
 import type { CheckResults, FilesClaim, FilesVerdict, LineNote, WrongEnd } from './verdict'
@@ -82,6 +84,8 @@ function checkDirectory(
     checkEndsOfLines(files, namespaces),
     ...ofOutsideClients.map((pattern) => ({ conflicts: checkWaysOfAllowed(files, pattern).conflicts ?? [] })),
     checkDenials(files, namespaces),
+    checkRenamed(files, namespaces),
+    { notes: findIdleLines(files, namespaces) },
     { conflicts: conflictsOfAcceptances(workspace, namespaces) },
     { doubts: doubtsOfLines(files, added) },
     { doubts: denied.flatMap((pattern) => doubtsOfDenied(files, workspace, pattern)) },

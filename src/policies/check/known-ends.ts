@@ -1,6 +1,7 @@
 /** The input of the check: the files, and the questions that only the cluster's objects can answer. */
 
 import { undefinedOnError } from '#base/failure'
+import type { KnownPod } from '#flows/directory'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { AccessEnd, SelectedPods } from '#policies/access/access'
 import { parsePattern } from '#policies/patterns/parse-pattern'
@@ -37,7 +38,9 @@ export type ObjectFacts = {
   readonly namespaces: () => readonly string[]
   /** As `NAMESPACE/NAME`. */
   readonly services: () => readonly string[]
-  readonly hasWorkloads: () => boolean
+  readonly hasWorkloads: (namespace?: string) => boolean
+  /** Returns the pods and the pod templates that an end selects, or may select by labels of a namespace that the input lacks. */
+  readonly findPods: (end: SelectedPods) => readonly KnownPod[]
   /** False for manifests, which can lack what the cluster has. */
   readonly isRunning: () => boolean
   /** True if the objects have the addresses of the pods or of the Services. */

@@ -38,7 +38,7 @@ export type CheckResults = {
 export type TypedConnection = readonly [client: string, server: string]
 
 export type LineConflict =
-  Unfinished | RulesDiffer | LabelsDiffer | DnsDiffers | AcceptanceWithoutLine | ConnectionConflict
+  Unfinished | RulesDiffer | LabelsDiffer | DnsDiffers | AcceptanceWithoutLine | SuccessorLacks | ConnectionConflict
 
 /** No review of a newly closed namespace has been READY. It fails a change, and is a note for any other claim. */
 export type Unfinished = { readonly kind: 'unfinished'; readonly namespace: string }
@@ -87,6 +87,15 @@ export type AcceptanceWithoutLine = {
   readonly place: string
   /** The file and the line of the `accept` line. */
   readonly acceptance: string
+}
+
+/** The line at `line` allows a connection of a renamed workload, and no line has it for the new name. */
+export type SuccessorLacks = {
+  readonly kind: 'successor-lacks'
+  readonly connection: TypedConnection
+  readonly former: string
+  readonly successor: string
+  readonly line: string
 }
 
 export type ConnectionConflict =
@@ -180,6 +189,10 @@ export type LineNote =
   | { readonly kind: 'labels-shared'; readonly end: string; readonly others: readonly string[] }
   /** The objects have no pod of an end. */
   | { readonly kind: 'end-absent'; readonly end: string }
+  /** The lines of a renamed workload stay for its old pods. */
+  | { readonly kind: 'former-stays'; readonly workload: string }
+  /** No pod of the server has a port with this name. */
+  | { readonly kind: 'port-unnamed'; readonly server: string; readonly port: string; readonly names: readonly string[] }
   /** The server declares only these other ports. */
   | { readonly kind: 'port-undeclared'; readonly server: string; readonly ports: readonly string[] }
   /** Other lines of a namespace disagree with its rules. */

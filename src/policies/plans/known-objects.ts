@@ -2,6 +2,7 @@
 
 import { memoize } from '#base/memoize'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { labelsOfNamespace } from '#policies/assessment/find-pods'
 import { findAddedViolation } from '#policies/assessment/judge-guarantees'
 import { hasOwnPolicies, viewOf } from '#policies/assessment/namespace-view'
 import { objectFactsOf } from '#policies/assessment/object-facts'
@@ -38,10 +39,7 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
       findWorkloads: workloadFinderOf(assessment),
       findSelected: (pods) => findSelectedWorkloads(assessment, pods),
       pods: () => workloadPodsOf(inventory),
-      labelsOfNamespace(namespace) {
-        const meta = assessment.context.cluster.namespaces.get(namespace)?.meta
-        return meta?.assumed.includes('*') ? undefined : meta?.labels
-      },
+      labelsOfNamespace: (namespace) => labelsOfNamespace(assessment, namespace),
       declaredCallsOf: (namespace) => declaredCallsOf(assessment, namespace),
       addresses: () => addressesOfCluster(assessment),
       problemOfEnd: (end) => (inventory.byKey.size === 0 ? undefined : problemOfEnd(populationOf(assessment), end)),

@@ -29,8 +29,6 @@ export type LineWarning =
   | { readonly kind: 'comments-dropped'; readonly paths: readonly string[] }
   /** No cluster was read, so the new `platform` line has the usual place of cluster DNS. */
   | { readonly kind: 'dns-assumed'; readonly paths: readonly string[] }
-  /** The lines of a renamed workload stay for its old pods. */
-  | { readonly kind: 'former-stays'; readonly workload: string }
   /** This part of a line has the removed workload or connection, and can have other pods or ports too. It makes the status `not-ready`. */
   | { readonly kind: 'line-stays'; readonly connection: TypedConnection }
   /** A selector may miss the successor, and may have had the former workload. It makes the status `unknown`. */

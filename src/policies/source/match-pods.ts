@@ -98,11 +98,7 @@ export function numbersOfPort(
 ): readonly AccessPort[] | undefined {
   if (port.kind !== 'named') return [port]
   if (server.kind !== 'pods') return []
-  const pods = input
-    .cluster()
-    .pods()
-    .filter(({ labels }) => matchesSelector(server.pods, labels))
-    .filter(({ namespace }) => matchNamespace(input, server.namespaces, namespace) !== 'no')
+  const pods = input.cluster().findPods(server)
   if (pods.length === 0 || pods.some(({ ports }) => ports === null)) return undefined
   return pods
     .flatMap(({ ports }) => ports ?? [])

@@ -4,6 +4,7 @@ import { distinctValues } from '#base/distinct-values'
 import { matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
+import type { Renaming } from '#policies/check/check-renamed'
 import { namespacesOfRow } from '#policies/check/reject-broken-files'
 import { printEnd } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -20,10 +21,9 @@ import type { PodsInput } from './match-pods'
 import { podsInputOf } from './match-pods'
 import { compiledWorkspaceOf } from './reject-uncompiled'
 import { requireWorkload } from './remove-lines'
-import type { Renaming } from './selected-workload'
 import { namedRowsOf } from './selected-workload'
 import { changedLinesOf } from './set-lines'
-import { renamedRowsOf, withAddedLines, withRenamedGuarantees } from './workload-rows'
+import { renamedRowsOf, withAddedLines, withRenamedField, withRenamedGuarantees } from './workload-rows'
 
 export function renameWorkloads(given: Workspace, renamings: readonly Renaming[], setting: LinesSetting): LinesOutcome {
   const compiled = compiledWorkspaceOf(given, setting)
@@ -33,14 +33,13 @@ export function renameWorkloads(given: Workspace, renamings: readonly Renaming[]
   const { report, edited } = compileSource(typed, setting)
   // The compiler writes no rule that violates a guarantee, and then the typed lines must not be stored either.
   if (edited.workspace === typed && report.status === 'not-ready') return { report, edited: editedSince(given, given) }
-  const kept = renamings.map(({ former }) => ({ kind: 'former-stays', workload: printEnd(former) }) as const)
   return {
     report: {
       ...report,
       ...changedLinesOf(compiled, edited.workspace),
       status: report.status === 'ready' && doubts.length > 0 ? 'unknown' : report.status,
       opened: [],
-      warnings: [...doubts, ...report.warnings, ...kept],
+      warnings: [...doubts, ...report.warnings],
     },
     edited: editedSince(given, edited.workspace),
   }
@@ -86,7 +85,7 @@ function withSuccessor(input: PodsInput, workspace: Workspace, renaming: Renamin
   const edited = files.map((file) => {
     const stored = new Set(parseAccessOf(file).rows.map(({ row }) => printRow(row)))
     const added = [...new Set(byPath.get(file.path)?.map(({ text }) => text))].filter((text) => !stored.has(text))
-    return withRenamedGuarantees(withAddedLines(file, added), former, successor)
+    return withRenamedGuarantees(withRenamedField(withAddedLines(file, added), renaming), former, successor)
   })
   return withStoredFiles(workspace, edited)
 }

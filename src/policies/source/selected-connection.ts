@@ -11,7 +11,7 @@ import type { EndWord } from '#policies/store/lines/end-word'
 import type { LineContext } from '#policies/store/lines/resolve-word'
 import { resolveWord } from '#policies/store/lines/resolve-word'
 import type { Row } from '#policies/store/lines/row'
-import { printRowPorts } from '#policies/store/lines/row'
+import { isDerivedRow, printRowPorts } from '#policies/store/lines/row'
 import { contextOfStore } from '#policies/store/relate-ends'
 import { storeOf } from '#policies/store/workspace'
 import type { Match, PodsInput } from './match-pods'
@@ -19,7 +19,7 @@ import { findWorkloadLines, matchInside, matchOfAll, matchOfAny, numbersOfPort }
 import type { SplitWords } from './split-words'
 import { splitWords } from './split-words'
 import type { EditedRows } from './workload-rows'
-import { isDerivedRow, withReplacedRows } from './workload-rows'
+import { withReplacedRows } from './workload-rows'
 
 /** A connection in any form that a line can have. */
 export type RowSet = Pick<Row, 'clients' | 'servers' | 'ports'>

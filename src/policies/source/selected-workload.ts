@@ -5,9 +5,11 @@ import { coversSelector } from '#network/policy/lint/covers'
 import type { SelectedPods } from '#policies/access/access'
 import { namespaceOfEnd } from '#policies/access/access'
 import { requirementsOf } from '#policies/access/subtract-pods'
+import type { Renaming } from '#policies/check/check-renamed'
 import type { EndWord } from '#policies/store/lines/end-word'
 import { wordOfPattern } from '#policies/store/lines/end-word'
 import type { Row } from '#policies/store/lines/row'
+import { isDerivedRow } from '#policies/store/lines/row'
 import type { WorkloadEnd, WorkloadLine } from '#policies/store/lines/workload-line'
 import { keyOfWorkload } from '#policies/store/lines/workload-line'
 import type { Match, PodsInput } from './match-pods'
@@ -20,9 +22,6 @@ import {
   matchOfAll,
   matchOfAny,
 } from './match-pods'
-import { isDerivedRow } from './workload-rows'
-
-export type Renaming = { readonly former: WorkloadEnd; readonly successor: WorkloadEnd }
 
 /**
  * Says whether a selector ends with a workload. With `no`, it is not about that workload, or it still serves another one.

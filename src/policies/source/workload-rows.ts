@@ -1,6 +1,7 @@
 /** Edits the text of the lines that name one workload, as a person would. */
 
 import type { AccessEnd } from '#policies/access/access'
+import type { Renaming } from '#policies/check/check-renamed'
 import { printEnd } from '#policies/patterns/pattern'
 import type { StoredRow } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
@@ -10,27 +11,14 @@ import { splitVerb } from '#policies/store/line-fields'
 import type { EndWord } from '#policies/store/lines/end-word'
 import { wordOfPattern } from '#policies/store/lines/end-word'
 import type { Row } from '#policies/store/lines/row'
-import { printRow } from '#policies/store/lines/row'
+import { isDerivedRow, printRow } from '#policies/store/lines/row'
 import type { WorkloadEnd } from '#policies/store/lines/workload-line'
+import { isWordOf, parseWorkloadLine, printWorkloadLines } from '#policies/store/lines/workload-line'
 import type { Match } from './match-pods'
 import { splitWords } from './split-words'
 
 /** `staying` are the parts of lines that have what was to be removed, and that no exact edit can take out. */
 export type EditedRows = { readonly file: StoredFile; readonly staying: readonly Row[] }
-
-/** The compiler derives these lines from others, and an accepted one describes a handwritten rule. */
-export function isDerivedRow({ fields }: Row): boolean {
-  return ['pattern', 'inherited', 'accepted'].includes(fields.get('by') ?? '')
-}
-
-export function isWordOf({ namespace, name, workloadKind }: WorkloadEnd, { pattern }: EndWord): boolean {
-  return (
-    pattern?.kind === 'workload' &&
-    pattern.namespace === namespace &&
-    pattern.name === name &&
-    (workloadKind === undefined || (pattern.workloadKind ?? workloadKind) === workloadKind)
-  )
-}
 
 export function rowsNaming(file: StoredFile, workload: WorkloadEnd): readonly StoredRow[] {
   return parseAccessOf(file).rows.filter(({ row }) =>
@@ -111,17 +99,29 @@ export function withoutWorkload(
       ].filter(hasEnds),
     )
   }
-  const isDefinition = (row: string): boolean => {
-    const [verb, name, kind = ''] = row.trim().split(/\s+/)
-    const hasKind = (workload.workloadKind ?? kind.toLowerCase()) === kind.toLowerCase()
-    return verb === 'workload' && name === `${workload.namespace}/${workload.name}` && hasKind
-  }
   const isDecision = (row: string): boolean =>
     ['accept', 'ask', 'retire'].includes(splitVerb(row.trim()).verb) &&
     mentionOf(workload).test(row.split('|')[0] ?? '')
-  const access = rowsOf(withReplacedRows(file, rests).access ?? '').filter((row) => !isDefinition(row))
+  const access = rowsOf(withReplacedRows(file, rests).access ?? '').filter((row) => !isDefinitionOf(workload, row))
   const text = rowsOf(file.text ?? '').filter((row) => !isDecision(row))
   return { file: { ...file, access: file.access && access.join(''), text: file.text && text.join('') }, staying }
+}
+
+function isDefinitionOf({ namespace, name, workloadKind }: WorkloadEnd, row: string): boolean {
+  const [verb, title, kind = ''] = row.trim().split(/\s+/)
+  const hasKind = (workloadKind ?? kind.toLowerCase()) === kind.toLowerCase()
+  return verb === 'workload' && title === `${namespace}/${name}` && hasKind
+}
+
+/** Returns the file in which the `workload` lines of the former name have the new one. A workload can get an earlier name back. */
+export function withRenamedField(file: StoredFile, { former, successor }: Renaming): StoredFile {
+  const edit = (row: string): string => {
+    if (!isDefinitionOf(former, row) && !isDefinitionOf(successor, row)) return row
+    const { line, remark } = parseWorkloadLine(splitVerb(row.trim()).rest, '')
+    const renamed = isDefinitionOf(former, row) ? successor : undefined
+    return [...printWorkloadLines({ ...line, renamed }), remark].join(' ').trim() + newlineOf(file)
+  }
+  return { ...file, access: file.access && rowsOf(file.access).map(edit).join('') }
 }
 
 /** Returns the decisions file with its guarantees and exceptions under the new name. One about a workload that is gone could not be tested. */

@@ -60,7 +60,7 @@ export function chooseContext(old: AccessFile, content: AccessContent, lines: re
         { ...line, lacksDns: line.egress === 'closed' && !hasDns(line, dns) },
       ]),
     ),
-    workloads: withPorts(
+    workloads: withFields(
       old,
       content,
       chooseWorkloads({
@@ -73,18 +73,22 @@ export function chooseContext(old: AccessFile, content: AccessContent, lines: re
   }
 }
 
-/** Only the file of a workload's own namespace has its ports, so that a new port changes one line. */
-function withPorts(
+/** Only the file of a workload's own namespace has its ports, so that a new port changes one line. A line keeps its new name. */
+function withFields(
   old: AccessFile,
   { namespaces, findWorkloads }: AccessContent,
   chosen: WorkloadTable,
 ): WorkloadTable {
-  const portsOf = ({ namespace, name, kind }: WorkloadLine): WorkloadLine['ports'] => {
-    if (!namespaces.some((line) => line.name === namespace)) return undefined
+  const fieldsOf = ({ namespace, name, kind }: WorkloadLine): Pick<WorkloadLine, 'ports' | 'renamed'> => {
     const stored = old.context.workloads.get(`${namespace}/${name}`) ?? []
-    return [...findWorkloads(namespace, name), ...stored].find((one) => one.kind === kind && one.ports?.length)?.ports
+    const isAtHome = namespaces.some((line) => line.name === namespace)
+    const withPorts = isAtHome ? [...findWorkloads(namespace, name), ...stored] : []
+    return {
+      ports: withPorts.find((one) => one.kind === kind && one.ports?.length)?.ports,
+      renamed: stored.find((one) => one.kind === kind)?.renamed,
+    }
   }
-  return new Map([...chosen].map(([key, lines]) => [key, lines.map((line) => ({ ...line, ports: portsOf(line) }))]))
+  return new Map([...chosen].map(([key, lines]) => [key, lines.map((line) => ({ ...line, ...fieldsOf(line) }))]))
 }
 
 /** Returns the addresses that the rules of a stated line have for a keyword. */

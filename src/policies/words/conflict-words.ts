@@ -16,12 +16,18 @@ import type { FilesConflict } from '#policies/items/codes/files-conflict'
 import type { FilesUnchecked } from '#policies/items/codes/files-unchecked'
 import { decisionsFile } from '#policies/store/decisions'
 import type { FactLine } from './layout'
+import { renameFlag } from './lifecycle-words'
 import { firstLines } from './phrases'
 
 export function wordFilesConflict({ conflicts }: FilesConflict): { readonly facts: readonly FactLine[] } {
   const causes = firstLines(conflicts.flatMap(wordConflict), 5).map((text) => ({ label: 'Why', text }))
   const needsCompiling = conflicts.some(({ kind }) => kind === 'rules-differ')
-  return { facts: [...causes, ...(needsCompiling ? [{ label: 'Fix', text: 'run portolan policy compile' }] : [])] }
+  const renamings = conflicts.flatMap((conflict) => (conflict.kind === 'successor-lacks' ? renameFlag(conflict) : []))
+  const fix = {
+    label: 'Fix',
+    text: `run portolan policy compile${needsCompiling ? '' : [...new Set(renamings)].join('')}`,
+  }
+  return { facts: needsCompiling || renamings.length > 0 ? [...causes, fix] : causes }
 }
 
 export function wordFilesUnchecked({ doubts }: FilesUnchecked): { readonly facts: readonly FactLine[] } {
@@ -43,6 +49,10 @@ export function wordConflict(conflict: LineConflict): readonly string[] {
       return [
         `No review of ${conflict.namespace} has been READY, so its default deny can cut connections that nobody has decided.`,
         'Finish it with portolan policy review. Until then, only a trial deploys it.',
+      ]
+    case 'successor-lacks':
+      return [
+        `${conflict.line} allows ${conflict.connection.join(' → ')}, but ${conflict.former} was renamed to ${conflict.successor}, which lacks that line.`,
       ]
     case 'rule-stays':
       return [

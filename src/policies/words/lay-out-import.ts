@@ -34,7 +34,7 @@ export function layOutImport(report: ImportReport, layout: ImportLayout): readon
     lines: [`${joinWithLimit(accessFiles, 2)}:`],
     code: firstLines(addedLines, maxListed),
   }
-  const others = { ...report, warnings: warnings.filter(({ kind }) => kind !== 'half') }
+  const others = { ...report, warnings: warnings.filter(({ kind }) => kind !== 'half' && kind !== 'end-absent') }
   return [
     verdictOf(report),
     ...(addedLines.length === 0 ? [] : [lines]),

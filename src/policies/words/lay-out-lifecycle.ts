@@ -5,7 +5,7 @@ import { joinWithLimit } from '#base/text'
 import type { WorkloadRemoved } from '#policies/change/codes/workload-removed'
 import type { ChangeReview } from '#policies/change/review-change'
 import type { Block, FactLine } from './layout'
-import { layOutRemovalsAfterRollout, placeOf, removeWorkloadCommand } from './lifecycle-words'
+import { layOutRemovalsAfterRollout, placeOf, removeWorkloadCommand, renameFlag } from './lifecycle-words'
 import { firstLines } from './phrases'
 
 export function wordRemovedWorkload({ connections, candidates }: WorkloadRemoved): {
@@ -25,7 +25,6 @@ export function wordRemovedWorkload({ connections, candidates }: WorkloadRemoved
 
 export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, directory = 'DIR'): readonly Block[] {
   const compile = (flags: string): string => `portolan policy compile${placeOf(directory)}${flags}`
-  const renameFlag = (former: string, successor: string): string => shellCommand` --rename ${`${former}=${successor}`}`
   const commands = (label: string, intro: string, own: readonly string[]): readonly Block[] =>
     own.length === 0 ? [] : [{ kind: 'commands', label, intro, commands: own }]
   const situations = items.map(({ facts: [situation] }) => situation)
@@ -38,7 +37,7 @@ export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, dire
         .slice(0, 3)
         .flatMap((candidate) =>
           commands('If renamed', `This gives ${candidate} the lines of ${workload}, which stay for the old pods:`, [
-            compile(renameFlag(workload, candidate)),
+            compile(renameFlag({ former: workload, successor: candidate })),
           ]),
         ),
       ...commands('If deleted', `This deletes every line, rule and policy of ${workload}:`, [
@@ -51,9 +50,7 @@ export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, dire
         withoutLines.map(({ successor }) => successor),
         3,
       )}, but the lines have the old name. This adds the new one:`,
-      withoutLines.length === 0
-        ? []
-        : [compile(withoutLines.map((one) => renameFlag(one.former, one.successor)).join(''))],
+      withoutLines.length === 0 ? [] : [compile(withoutLines.map(renameFlag).join(''))],
     ),
     ...layOutRemovalsAfterRollout(
       renamed.flatMap(({ former, hasLines }) => (hasLines ? former : [])),

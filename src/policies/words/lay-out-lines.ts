@@ -20,6 +20,7 @@ import type { Block } from './layout'
 import { field } from './layout'
 import {
   hasStayingLines,
+  layOutLackedLine,
   layOutLaterRemovals,
   layOutStayingLine,
   layOutTrialStep,
@@ -55,7 +56,6 @@ export type LinesLayout = Pick<LinesSetting, 'commandOf'> & {
 
 const warningLabels: Partial<Record<LineWarning['kind'], string>> = {
   'inside-denial': 'Note',
-  'end-absent': 'Note',
   'policies-deleted': 'Note',
   resolved: 'Resolved',
   unchecked: 'Unchecked',
@@ -97,7 +97,14 @@ export function layOutFindings(
   return [
     ...conflicts.flatMap((conflict) => layOutConflict(conflict, layout)),
     ...warnings.flatMap((warning) => layOutWarning(warning, layout)),
+    ...field('Note', wordAbsentEnds(warnings.flatMap((warning) => (warning.kind === 'end-absent' ? warning.end : [])))),
   ]
+}
+
+function wordAbsentEnds(ends: readonly string[]): readonly string[] {
+  if (ends.length === 0) return []
+  const applying = ends.length === 1 ? 'The line applies' : 'The lines apply'
+  return [`The input has no pod of ${joinWithLimit(ends, 8)}. ${applying} to any that appears.`]
 }
 
 const tones = { ready: 'good', 'not-ready': 'bad', unknown: 'unsure' } as const
@@ -140,7 +147,7 @@ function verdictOf(report: LinesReport, { action, paths }: LinesLayout): Block {
     : block('UNKNOWN', `${follows}, but the files do not show that every line has its effect.`)
 }
 
-function layOutConflict(conflict: LineConflict, { action, commandOf }: LinesLayout): readonly Block[] {
+function layOutConflict(conflict: LineConflict, { action, commandOf, directory }: LinesLayout): readonly Block[] {
   if (action.kind === 'remove' && conflict.kind === 'rule-admits')
     return field('Cause', [wordAdmittingRule(conflict, false)])
   const cause = field('Cause', wordConflict(conflict))
@@ -151,6 +158,7 @@ function layOutConflict(conflict: LineConflict, { action, commandOf }: LinesLayo
     intro,
     commands: [commandOf(verb, conflict.connection)],
   })
+  if (conflict.kind === 'successor-lacks') return [...cause, ...layOutLackedLine(conflict, directory)]
   if (conflict.kind === 'wrong-end') return [...cause, ...layOutMeant(conflict, commandOf)]
   if ('connection' in action) return cause
   if (conflict.kind === 'end-denies')
@@ -166,7 +174,7 @@ function layOutMeant({ verb, meant }: WrongEnd, commandOf: LinesLayout['commandO
 }
 
 function layOutWarning(warning: LineWarning, layout: LinesLayout): readonly Block[] {
-  if (warning.kind === 'former-stays') return []
+  if (warning.kind === 'former-stays' || warning.kind === 'end-absent') return []
   if (warning.kind === 'line-stays') return layOutStayingLine(warning.connection, layout.directory)
   if (layout.action.kind === 'remove' && warning.kind === 'possible' && warning.conflict.kind === 'rule-admits')
     return field('Unchecked', [wordAdmittingRule(warning.conflict, false), settlingAdvice])
@@ -178,7 +186,7 @@ function layOutWarning(warning: LineWarning, layout: LinesLayout): readonly Bloc
 }
 
 function wordWarning(
-  warning: Exclude<LineWarning, { readonly kind: 'former-stays' | 'line-stays' }>,
+  warning: Exclude<LineWarning, { readonly kind: 'former-stays' | 'end-absent' | 'line-stays' }>,
   { compileCommand, lacksCodeOwner }: LinesLayout,
 ): readonly string[] {
   switch (warning.kind) {
@@ -198,8 +206,11 @@ function wordWarning(
       return [
         `The rules for ${warning.end} also apply to ${joinWithLimit(warning.others, 5)}, because no label tells their pods apart. To separate them, give the pods of ${warning.end} a label of their own.`,
       ]
-    case 'end-absent':
-      return [`The input has no pod of ${warning.end}. The line applies to any that appears.`]
+    case 'port-unnamed':
+      return [
+        `No pod of ${warning.server} has a port named ${warning.port}, so the rule for that port admits nothing.`,
+        ...(warning.names.length === 0 ? [] : [`Its named ports: ${joinWithLimit(warning.names, 8)}.`]),
+      ]
     case 'port-undeclared':
       return [`${warning.server} does not declare that port. It has ${joinWithLimit(warning.ports, 8)}.`]
     case 'spared':

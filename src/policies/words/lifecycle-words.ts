@@ -2,7 +2,7 @@
 
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
-import type { TypedConnection } from '#policies/check/verdict'
+import type { SuccessorLacks, TypedConnection } from '#policies/check/verdict'
 import type { LinesReport, LineWarning } from '#policies/source/lines-report'
 import type { Block } from './layout'
 import { field } from './layout'
@@ -25,7 +25,7 @@ export function hasStayingLines(warnings: LinesReport['warnings']): boolean {
 }
 
 export function layOutStayingLine([client, server]: TypedConnection, directory: string): readonly Block[] {
-  const command = shellCommand`portolan policy remove ${client} ${server}` + placeOf(directory)
+  const command = removeConnectionCommand([client, server], directory)
   return [
     ...field('Cause', [`The line for ${client} → ${server} stays, because it can also stand for other pods or ports.`]),
     {
@@ -51,6 +51,27 @@ export function wordUncheckedSelector({
 
 export function placeOf(directory: string): string {
   return directory === '.' ? '' : shellCommand` ${directory}`
+}
+
+export function renameFlag({ former, successor }: Pick<SuccessorLacks, 'former' | 'successor'>): string {
+  return shellCommand` --rename ${`${former}=${successor}`}`
+}
+
+export function layOutLackedLine(conflict: SuccessorLacks, directory: string): readonly Block[] {
+  const copying = `portolan policy compile${placeOf(directory)}${renameFlag(conflict)}`
+  return [
+    { kind: 'commands', label: 'Fix', intro: `Give ${conflict.successor} that line:`, commands: [copying] },
+    {
+      kind: 'commands',
+      label: '',
+      intro: 'Or remove it:',
+      commands: [removeConnectionCommand(conflict.connection, directory)],
+    },
+  ]
+}
+
+function removeConnectionCommand([client, server]: TypedConnection, directory: string): string {
+  return shellCommand`portolan policy remove ${client} ${server}` + placeOf(directory)
 }
 
 export function removeWorkloadCommand(workload: string, directory: string): string {

@@ -213,3 +213,8 @@ const isPortText = cacheRecent(
   10_000,
   (text: string): boolean => undefinedOnError(() => parseRowPorts(text, true, '')) !== undefined,
 )
+
+/** The compiler derives these lines from others, and an accepted one describes a handwritten rule. */
+export function isDerivedRow({ fields }: Row): boolean {
+  return ['pattern', 'inherited', 'accepted'].includes(fields.get('by') ?? '')
+}

@@ -8,6 +8,7 @@ import { kindOfAlias } from '#objects/model/kind-aliases'
 import type { AccessEnd, SelectedPods } from '#policies/access/access'
 import { printAccessEnd, printAccessEnds } from '#policies/access/access-text'
 import type { PatternEnd } from '#policies/patterns/pattern'
+import { printEnd } from '#policies/patterns/pattern'
 import { parseFieldsOf, printWithFields, splitAtFields } from '#policies/store/line-fields'
 import type { EndWord } from './end-word'
 import { parseEndWord, wordOfPattern } from './end-word'
@@ -23,6 +24,8 @@ export type WorkloadLine = {
   readonly group?: AccessEnd | undefined
   /** The ports of its pods and of its Services. Only the file of its own namespace has them. */
   readonly ports?: readonly ServedPort[] | undefined
+  /** Its new name. The lines of this one stay only for the old pods. */
+  readonly renamed?: WorkloadEnd | undefined
 }
 
 /** The workloads by `NAMESPACE/NAME`. Two of different kinds can share a name. */
@@ -39,12 +42,15 @@ export function parseWorkloadLine(
     throw badRequest(
       `${place}: expected "workload NAMESPACE/NAME KIND LABELS", as in "workload shop/web Deployment app=web"`,
     )
-  const { pattern } = parseEndWord(title, 'server', place)
-  if (pattern?.kind !== 'workload' || pattern.workloadKind !== undefined || isGlob(pattern.namespace))
+  const pattern = parseWorkloadWord(title, place)
+  if (pattern === undefined || pattern.workloadKind !== undefined)
     throw badRequest(`${place}: expected NAMESPACE/NAME after "workload"`)
   const { namespace, name } = pattern
-  const { values, remark } = parseFieldsOf(rest, ['group', 'ports'], place)
-  const [group, ports] = [values.get('group'), values.get('ports')]
+  const { values, remark } = parseFieldsOf(rest, ['group', 'ports', 'renamed'], place)
+  const [group, ports, successor] = [values.get('group'), values.get('ports'), values.get('renamed')]
+  const renamed = successor === undefined ? undefined : parseWorkloadWord(successor, place)
+  if (successor !== undefined && renamed === undefined)
+    throw badRequest(`${place}: expected NAMESPACE/NAME after "renamed="`)
   const line = {
     namespace,
     name,
@@ -52,8 +58,14 @@ export function parseWorkloadLine(
     selectors: [parsePodsWord(`${namespace}/${labels}`, place)],
     group: group === undefined ? undefined : parsePodsWord(group, place),
     ports: ports === undefined ? undefined : parseServedPorts(ports, place),
+    renamed,
   }
   return { line, remark }
+}
+
+function parseWorkloadWord(text: string, place: string): WorkloadEnd | undefined {
+  const { pattern } = parseEndWord(text, 'server', place)
+  return pattern?.kind === 'workload' && !isGlob(pattern.namespace) ? pattern : undefined
 }
 
 export function parsePodsWord(text: string, place: string): SelectedPods {
@@ -69,11 +81,13 @@ export function printWorkloadLines({
   selectors,
   group,
   ports = [],
+  renamed,
 }: WorkloadLine): readonly string[] {
   return selectors.map((selector, at) =>
     printWithFields(`workload ${namespace}/${name} ${kind} ${printLabelsOf(selector)}`, {
       group: group && printAccessEnd(group),
       ports: at === 0 && ports.length > 0 && printServedPorts(ports),
+      renamed: at === 0 && renamed !== undefined && printEnd(renamed),
     }),
   )
 }
@@ -96,6 +110,7 @@ export function indexWorkloads(lines: readonly WorkloadLine[]): WorkloadTable {
     ],
     group: same.find(({ group }) => group !== undefined)?.group,
     ports: same.flatMap(({ ports = [] }) => ports),
+    renamed: same.find(({ renamed }) => renamed !== undefined)?.renamed,
   }))
   return groupBy(joined, ({ namespace, name }) => `${namespace}/${name}`)
 }
@@ -130,4 +145,13 @@ export function isPrintableWorkload(line: WorkloadLine): boolean {
     )
   }
   return line.selectors.length > 0 && printWorkloadLines(line).every(isReadAgain)
+}
+
+export function isWordOf({ namespace, name, workloadKind }: WorkloadEnd, { pattern }: EndWord): boolean {
+  return (
+    pattern?.kind === 'workload' &&
+    pattern.namespace === namespace &&
+    pattern.name === name &&
+    (workloadKind === undefined || (pattern.workloadKind ?? workloadKind) === workloadKind)
+  )
 }
