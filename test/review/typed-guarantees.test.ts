@@ -52,3 +52,14 @@ test('allow names the workloads that get the same rules', async () => {
   const { out } = await mill.run('policy', 'allow', 'mill/sweep', 'mill/silo:5432', '.')
   expect(out).toContain('The rules for mill/sweep also apply to mill/weigh')
 })
+
+test.each([
+  ['a part of its range', 'allow mill/grinder -> 10.30.0.0/28:443 | by=id', 'mill/grinder -> 10.30.0.12/30:443', 1],
+  ['another range', 'allow mill/grinder -> 10.30.0.0/28:443 | by=id', 'mill/grinder -> 10.30.1.0/30:443', 0],
+  ['a client whose egress is closed', 'allow * -> mill/silo:5432 | by=id only=ingress', 'mill/hopper -> mill/silo', 0],
+])('a reviewed line is tested against a later guarantee about %s', async (_what, line, guarantee, code) => {
+  const mill = await compiledMill(`${line}\nallow mill/hopper -> mill/grinder:8080`)
+  mill.write('portolan-decisions.txt', `format 3\nnever ${guarantee}\n`)
+  expect(await mill.run('policy', 'compile', '.')).toMatchObject({ code })
+  expect(await mill.run('policy', 'print', '.')).toMatchObject({ code })
+})

@@ -17,6 +17,7 @@ import { wordOfPattern } from '#policies/store/lines/end-word'
 import type { LineContext } from '#policies/store/lines/resolve-word'
 import { resolveWord } from '#policies/store/lines/resolve-word'
 import { rowPortsOfPattern } from '#policies/store/lines/row'
+import type { Permit } from '#policies/store/permits'
 import { contextOfStore, wordsOfAccess } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
@@ -39,9 +40,9 @@ export function checkGuarantees(files: CheckedFiles, namespaces: readonly string
     const compiled = compiledNamespaceOf(workspace, namespace)
     if (compiled === undefined) return []
     const context = contextOfStore(storeOf(workspace), compiled.target.platform)
-    // The command that wrote a line has tested what its selectors leave open.
     const guarantees = guaranteesOf(context, decisions)
-    const ofLines = findViolations(context, decisions, compiled.lines.permits)
+    const violations = findViolations(context, decisions, compiled.lines.permits)
+    const ofLines = violations
       .filter(({ isCertain }) => isCertain)
       .map(({ permit, guarantee }): Settled => {
         const isCertain = !mayBeDenied(workspace, permit)
@@ -52,8 +53,12 @@ export function checkGuarantees(files: CheckedFiles, namespaces: readonly string
         const question = { pattern: guarantee.pattern, exceptions: exceptions.map(({ pattern }) => pattern) }
         return settleConflicts(files, [{ conflict, isCertain }], question)
       })
-    const ofRules = guarantees.flatMap((one) => checkHandwritten(files, namespace, context, one))
-    return [...ofLines, ...ofRules]
+    const wider = violations.flatMap(({ permit, isCertain }) => (isCertain ? [] : permit))
+    const ofOverlaps = guarantees.flatMap((one) => [
+      ...checkWiderLines(files, wider, context, one),
+      ...checkHandwritten(files, namespace, context, one),
+    ])
+    return [...ofLines, ...ofOverlaps]
   })
   const conflicts = results.flatMap((one) => one.conflicts)
   return {
@@ -78,37 +83,59 @@ function forwardedViolationsOf(files: CheckedFiles, namespaces: readonly string[
   )
 }
 
-/** A handwritten rule violates a guarantee if the other end lets a part of what they share through. */
+/** A review writes a line that is wider than a guarantee, such as one for any client, if the other end keeps it. */
+function checkWiderLines(
+  files: CheckedFiles,
+  permits: readonly Permit[],
+  context: LineContext,
+  excepted: ExceptedGuarantee,
+): readonly Settled[] {
+  const { guarantee, exceptions } = excepted
+  // The command that wrote a line has tested the labels that its selectors leave open.
+  return permits
+    .filter((permit) => relateToGuarantee(context, permit, guarantee.pattern, exceptions) === 'overlaps')
+    .flatMap((permit) => checkOverlap(files, context, excepted, permit, { line: permit.facts.place ?? '' }))
+}
+
 function checkHandwritten(
   files: CheckedFiles,
   namespace: string,
   context: LineContext,
+  excepted: ExceptedGuarantee,
+): readonly Settled[] {
+  const { workspace } = files
+  return accessOf(policiesInFiles(workspace, namespace))
+    .filter((rule) => rule.isHandwritten && !isDnsLeftOut(context, rule, excepted.guarantee.pattern))
+    .flatMap((rule) =>
+      checkOverlap(files, context, excepted, rule, { line: placeOfRule(workspace, rule), policy: printRef(rule.policy) }),
+    )
+}
+
+/** Some access violates a guarantee if both ends let a part of what they share through. */
+function checkOverlap(
+  files: CheckedFiles,
+  context: LineContext,
   { guarantee, exceptions }: ExceptedGuarantee,
+  access: Access,
+  origin: { readonly line: string; readonly policy?: string },
 ): readonly Settled[] {
   const { workspace } = files
   const { pattern } = guarantee
-  return accessOf(policiesInFiles(workspace, namespace))
-    .filter((rule) => rule.isHandwritten && !isDnsLeftOut(context, rule, pattern))
-    .flatMap((rule) => {
-      const relation = relateToGuarantee(context, rule, pattern, exceptions)
-      if (relation === 'apart') return []
-      const shared = sharedAccessOf(context, rule, pattern)
-      const isExcepted = (access: Access): boolean =>
-        relateToGuarantee(context, access, pattern, exceptions) === 'apart'
-      const leaks = findLeaks(workspace, shared, isExcepted)
-      if (leaks.length === 0) return []
-      const isCertain =
-        relation !== 'may-overlap' && hasKnownEnds(workspace, shared) && leaks.some((one) => one.isCertain)
-      const connection = wordsOfAccess(context.workloads, shared)
-      const [line, policy] = [placeOfRule(workspace, rule), printRef(rule.policy)]
-      const conflict = { kind: 'guarantee', connection, guarantee: guarantee.text, line, policy, isCertain } as const
-      const own = patternOfConnection(connection)
-      const question = {
-        pattern: own !== undefined && relation === 'inside' ? own : pattern,
-        exceptions: exceptions.map((one) => one.pattern),
-      }
-      return settleConflicts(files, [{ conflict, isCertain }], question)
-    })
+  const relation = relateToGuarantee(context, access, pattern, exceptions)
+  if (relation === 'apart') return []
+  const shared = sharedAccessOf(context, access, pattern)
+  const isExcepted = (other: Access): boolean => relateToGuarantee(context, other, pattern, exceptions) === 'apart'
+  const leaks = findLeaks(workspace, shared, isExcepted)
+  if (leaks.length === 0) return []
+  const isCertain = relation !== 'may-overlap' && hasKnownEnds(workspace, shared) && leaks.some((one) => one.isCertain)
+  const connection = wordsOfAccess(context.workloads, shared)
+  const conflict = { kind: 'guarantee', connection, guarantee: guarantee.text, ...origin, isCertain } as const
+  const own = patternOfConnection(connection)
+  const question = {
+    pattern: own !== undefined && relation === 'inside' ? own : pattern,
+    exceptions: exceptions.map((one) => one.pattern),
+  }
+  return [settleConflicts(files, [{ conflict, isCertain }], question)]
 }
 
 /** Cluster DNS is part of a pattern only if the pattern names it. */
