@@ -12,6 +12,7 @@ import { linesWithId } from '#policies/decisions/stored-ends'
 import type { Need } from '#policies/needs/need'
 import { namespacesOf } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
+import { acceptancesOfDenial } from '#policies/store/admissions'
 import { copiesOf } from '#policies/store/copied-decisions'
 import type { Decisions, Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
@@ -66,9 +67,8 @@ function bindingDenialsOf(deciding: Deciding, need: Need): readonly Denial[] {
 }
 
 /** The user can accept that a wider rule admits a denied connection. */
-export function isAdmissionAccepted({ all }: Decisions, denial: Denial): boolean {
-  const title = titleOfDecision({ subject: denial })
-  return all.some((decision) => decision.verb === 'accept' && titleOfDecision(decision) === title)
+export function isAdmissionAccepted(decisions: Decisions, denial: Denial): boolean {
+  return acceptancesOfDenial(decisions, titleOfDecision({ subject: denial })).length > 0
 }
 
 function earliestOf(times: readonly (Instant | undefined)[]): Instant | undefined {

@@ -15,8 +15,8 @@ import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, podEndsOf } from '#policies/patterns/pattern'
 import { knownDecisions, sharedFilesOf } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
+import { acceptancesOfDenial } from '#policies/store/admissions'
 import { inheritedFilesOf, parseAccessOf } from '#policies/store/decision-store'
-import { titleOfDecision } from '#policies/store/decisions'
 import { linesOfRow } from '#policies/store/lines/expand-row'
 import { rowOfPattern } from '#policies/store/lines/row'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
@@ -171,14 +171,14 @@ function hasOnlyOpenEnds(workspace: Workspace, access: Access | undefined): bool
 }
 
 /** An acceptance holds for the handwritten rules that have got a line with it. An earlier release stored no such line. */
-function isAccepted(workspace: Workspace, { title }: AccessLine, { rules }: Leak): boolean {
-  const { all, access } = knownDecisions(workspace)
-  const acceptances = all.filter((one) => one.verb === 'accept' && titleOfDecision(one) === title)
+function isAccepted(workspace: Workspace, { title = '' }: AccessLine, { rules }: Leak): boolean {
+  const decisions = knownDecisions(workspace)
+  const acceptances = acceptancesOfDenial(decisions, title)
   if (acceptances.length === 0) return false
   const handwritten = rules.map(({ rule }) => rule).filter(({ isHandwritten }) => isHandwritten)
   return (
     acceptances.some(({ date }) => date === undefined) ||
-    within(handwritten, allowedBy(access.lines)).length === handwritten.length
+    within(handwritten, allowedBy(decisions.access.lines)).length === handwritten.length
   )
 }
 

@@ -107,7 +107,10 @@ function checkHandwritten(
   return accessOf(policiesInFiles(workspace, namespace))
     .filter((rule) => rule.isHandwritten && !isDnsLeftOut(context, rule, excepted.guarantee.pattern))
     .flatMap((rule) =>
-      checkOverlap(files, context, excepted, rule, { line: placeOfRule(workspace, rule), policy: printRef(rule.policy) }),
+      checkOverlap(files, context, excepted, rule, {
+        line: placeOfRule(workspace, rule),
+        policy: printRef(rule.policy),
+      }),
     )
 }
 

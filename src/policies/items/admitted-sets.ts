@@ -26,9 +26,10 @@ import { includesUnderAnyName, isWithinPattern } from '#policies/patterns/patter
 import { intersectPorts, portsOfPattern } from '#policies/patterns/port-sets'
 import type { Example } from '#policies/reach/find-possible'
 import { populationOf } from '#policies/reach/population'
+import { idOfAdmission } from '#policies/store/admissions'
 import type { Decisions, Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
-import { digestOf, itemId } from '#policies/store/item-id'
+import { digestOf } from '#policies/store/item-id'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { setDenialsOf, storedSetOf } from '#policies/store/spared-lines'
 import { namespacesInSubject } from '#policies/store/titled-ends'
@@ -85,10 +86,6 @@ function digestOfRules(view: Deciding, policies: readonly EditablePolicy[], { de
     (rule) => hasWorkloads(rule) && (set === undefined || accessIn(set).some((denied) => mayOverlap(rule, denied))),
   )
   return digestOf([...new Set(rules.map((rule) => `${rule.direction} ${printAccess(rule)}`))].sort())
-}
-
-function idOfAdmission({ id }: Denial): string {
-  return itemId('open', '', `admitted ${id}`)
 }
 
 function admittedSetItem(view: Assessed, denial: Denial, example: Example): Item<ConnectionAdmitted> | undefined {
