@@ -14,24 +14,29 @@ export function* benchCommands(shape: ClusterShape, directory: string, titles = 
     yield skippedRow('commands', 'only Linux reports the CPU time of child processes')
     return
   }
-  const input = resolve(directory, `commands-${shape.namespaces}-${shape.workloads}-${shape.seed}`)
-  if (!existsSync(input)) writeInput(input, shape)
+  const input = prepareInput('.', resolve(directory, 'own'), shape)
   const baseline = process.env.PORTOLAN_BENCH_BASELINE
   for (const command of commandsFor(shape).filter(({ title }) => titles.test(title))) {
     const title = `${command.title}, ${shape.workloads} workloads in ${shape.namespaces} namespaces`
     const own = measure('.', input, command)
     const parsing = run(join(input, command.layout), [resolve('bench/parse-input.mjs'), ...command.input])
     yield rowOf(`${title}, against only parsing its input`, own, parsing, command.target)
-    if (baseline) yield measureBaseline(`${title}, against ${baseline}`, own, () => measure(baseline, input, command))
+    if (!baseline) continue
+    const ofBaseline = prepareInput(baseline, resolve(directory, 'baseline'), shape)
+    yield measureBaseline(`${title}, against ${baseline}`, own, () => measure(baseline, ofBaseline, command))
   }
 }
 
-function writeInput(input: string, shape: ClusterShape): void {
+/** Each checkout closes the cluster itself, because an earlier release cannot read the files of a later one. */
+function prepareInput(checkout: string, directory: string, shape: ClusterShape): string {
+  const input = join(directory, `commands-${shape.namespaces}-${shape.workloads}-${shape.seed}`)
+  if (existsSync(input)) return input
   writeCluster(input, shape)
   const closing = 'policy review policies -A --start all --allow usual --flows flows.jsonl --from objects.json'
-  run(input, [programOf('.'), ...closing.split(' ')])
+  run(input, [programOf(checkout), ...closing.split(' ')])
   writeLayouts(input)
-  run(join(input, 'waits'), [programOf('.'), 'policy', 'compile', 'policies'])
+  run(join(input, 'waits'), [programOf(checkout), 'policy', 'compile', 'policies'])
+  return input
 }
 
 function measure(checkout: string, input: string, { layout, words, warmUp }: MeasuredCommand): number {
@@ -56,7 +61,12 @@ function run(directory: string, args: readonly string[]): number {
   const start = childCpuSeconds()
   const { status, stderr } = spawnSync(process.execPath, args, {
     cwd: directory,
-    env: { ...process.env, XDG_CACHE_HOME: cacheOf(directory), KUBECONFIG: join(directory, 'no-kubeconfig') },
+    env: {
+      ...process.env,
+      NODE_EXTRA_CA_CERTS: '',
+      XDG_CACHE_HOME: cacheOf(directory),
+      KUBECONFIG: join(directory, 'no-kubeconfig'),
+    },
     stdio: ['ignore', 'ignore', 'pipe'],
     encoding: 'utf8',
   })
