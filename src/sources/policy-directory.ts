@@ -110,9 +110,9 @@ export async function rejectExcessiveFiles(
 export function rejectChangedFiles(root: string, read: ReadonlyMap<string, string>, written: readonly string[]): void {
   for (const path of written) rejectOtherCase(root, path)
   for (const path of new Set([...read.keys(), ...written])) {
-    if (!existsSync(path) && lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink())
-      throw badArgument(`${path} is a broken symbolic link, so no file was written; fix or delete it`)
     const bytes = statSync(path, { throwIfNoEntry: false })?.isFile() ? readFileSync(path) : undefined
+    if (bytes === undefined && !existsSync(path) && lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink())
+      throw badArgument(`${path} is a broken symbolic link, so no file was written; fix or delete it`)
     if ((bytes && decodeBytes(bytes, { ignoreBOM: true })) !== read.get(path)) {
       const change = read.has(path) ? 'changed during the review' : 'exists, but is new or not deployed'
       throw badArgument(`${path} ${change}, so no file was written`)

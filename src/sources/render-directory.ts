@@ -84,13 +84,14 @@ export type RenderOptions = {
   readonly release?: HelmReleaseOptions | undefined
   /** What Kustomize gets in place of `root`. Without it, a kustomization is trusted, and can use any file or host. */
   readonly copy?: RenderCopy | undefined
+  readonly parse?: typeof parseManifestText | undefined
   /** Every file and directory that Helm reads, apart from value files. If set, the output is cached. */
   readonly inputs?: readonly string[] | undefined
 }
 
 /** `root` is the path of the kustomization, of Chart.yaml or of a chart archive. */
 export async function renderDirectory(root: string, options: RenderOptions = {}): Promise<ParsedText> {
-  const { namespace = 'default', release: given, copy, inputs } = options
+  const { namespace = 'default', release: given, copy, inputs, parse = parseManifestText } = options
   const isArchive = root.endsWith('.tgz')
   const directory = isArchive ? root : dirname(root)
   const release =
@@ -137,7 +138,7 @@ export async function renderDirectory(root: string, options: RenderOptions = {})
     const kind = error.killed === true || !error.stderr ? 'environment' : parseFailureKind(reason)
     throw new RenderFailure(message, error, { summary, duplicate, kind })
   })
-  const parsed = parseManifestText(stdout, `output of ${command}`)
+  const parsed = parse(stdout, `output of ${command}`)
   if (parsed.refusal?.reason === 'empty')
     throw new EmptyRenderFailure(`the output of ${command} cannot be used: ${parsed.refusal.message}`)
   if (parsed.refusal !== undefined)

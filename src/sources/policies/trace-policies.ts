@@ -26,7 +26,6 @@ import type { Delivery, RepositoryLayout, SkippedUnit, TracedRepository } from '
 import { isAtOrBelow } from '../repository/glob'
 import { inspectUnrendered, needsDownload } from '../repository/inspect-unrendered'
 import { type BaseSettings, openRepository } from '../repository/open-repository'
-import { intendedPathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
 import type { RenderedChart } from '../repository/rendered-chart'
 import { readSettings } from '../repository/settings'
@@ -150,7 +149,7 @@ export async function tracePolicies(root: string, options: TraceOptions): Promis
     if (!texts.has(file))
       texts.set(
         file,
-        layout.boundary.contains(file) && isExactFile(file)
+        (layout.isListed(file) ? isFile(file) : layout.boundary.contains(file) && isExactFile(file))
           ? decodeBytes(readBytes(file), { ignoreBOM: true })
           : undefined,
       )
@@ -308,7 +307,7 @@ export function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): read
     const [spec = {}, parent] = [specs.get(file), parents.at(-1)]
     const entries = [spec.resources, spec.bases, spec.components]
       .flat()
-      .flatMap((one) => (typeof one === 'string' ? intendedPathFrom(file, one) : []))
+      .flatMap((one) => (typeof one === 'string' ? layout.resolveEntry(file, one).path : []))
     const slot: Slot = {
       kind: spec.kind === 'Component' ? 'component' : 'kustomization',
       directory: dirname(file),
@@ -323,9 +322,10 @@ export function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): read
   }
   const plain: string[] = []
   const components = by?.overlays?.flatMap((overlay) => overlay.components) ?? []
-  for (const path of [...paths, ...components]
-    .map((name) => pathIn(boundary.directory, name))
-    .filter(boundary.contains)) {
+  for (const name of [...paths, ...components]) {
+    const isListed = layout.isListed(join(boundary.directory, name))
+    const path = isListed ? join(boundary.directory, name) : pathIn(boundary.directory, name)
+    if (!isListed && !boundary.contains(path)) continue
     if (isFile(path)) {
       plain.push(path)
       continue

@@ -1,6 +1,7 @@
 /** Decides which paths belong to a repository. Its files can come from a stranger, so nothing else is read. */
 
 import { existsSync, readdirSync } from 'node:fs'
+import { getOrAdd } from '#base/get-or-add'
 import { basename, dirname, isAbsolute, join, relative, resolve, resolveLinks } from '#system/paths'
 import { isDirectory } from '../optional-files'
 import { asWritten } from '../path-spelling'
@@ -24,12 +25,12 @@ export type Boundary = {
  * Returns the tests for which paths may be read.
  * If `directory` is below the root of a Git repository, a relative path can lead to the rest of that repository. A link cannot.
  */
-export function createBoundary(directory: string): Boundary {
+export function createBoundary(directory: string, realPathOfFile = realPathOf): Boundary {
   const root = realPathOf(directory)
   const gitRoot = findGitRoot(root) ?? root
   const contains = (path: string): boolean => {
     const isWrittenInside = [directory, root].some((one) => isWithin(one, path))
-    const [limit, real] = [isWrittenInside ? root : gitRoot, realPathOf(path)]
+    const [limit, real] = [isWrittenInside ? root : gitRoot, realPathOfFile(path)]
     return isWithin(limit, real) && !relative(limit, real).toLowerCase().split('/').includes('.git')
   }
   const nameOf = (path: string): string => asWritten(relative(directory, path)) || '.'
@@ -70,6 +71,12 @@ export function realPathOf(path: string): string {
   } catch {
     return dirname(full) === full ? full : join(realPathOf(dirname(full)), basename(full))
   }
+}
+
+/** For one read of a tree, which tests each of its files several times. A write must see the links as they are then. */
+export function rememberRealPaths(): typeof realPathOf {
+  const known = new Map<string, string>()
+  return (path) => getOrAdd(known, path, () => realPathOf(path))
 }
 
 export function isWithin(directory: string, path: string): boolean {

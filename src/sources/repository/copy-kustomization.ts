@@ -14,20 +14,13 @@ import type { ReadBytes } from '../tree-reader'
 import { type Boundary, findGitRoot, isWithin, realPathOf } from './boundary'
 import { whyExcessive } from './excessive-file'
 import { printRemote } from './print-remote'
-import {
-  correctEntry,
-  isInline,
-  isRemote,
-  isValidYaml,
-  type Kustomizations,
-  parseDocuments,
-  pathFrom,
-} from './read-kustomizations'
+import { isInline, isRemote, isValidYaml, type Kustomizations, parseDocuments, pathFrom } from './read-kustomizations'
 
 export type CopySource = {
   readonly readBytes?: ReadBytes | undefined
   readonly boundary: Boundary
   readonly fileAt: Kustomizations['fileAt']
+  readonly resolveEntry: Kustomizations['resolveEntry']
   /** Undefined if the kustomization is not valid YAML. */
   readonly specOf: (file: string) => RawRecord | undefined
   /** The objects that a kustomization has beside its own resources. */
@@ -250,8 +243,7 @@ function pluginConfigs(entry: string, place: KustomizationInCopy, parents: reado
 function locate(entry: string, place: KustomizationInCopy): string {
   const { boundary } = place.draft
   if (isRemote(entry)) throw new CopyRefusal(`it includes ${printRemote(entry)}, which is not in the repository`)
-  const correct = correctEntry(place.file, entry)
-  const path = pathFrom(place.file, correct)
+  const { spelling: correct, path } = place.draft.resolveEntry(place.file, entry)
   if (!boundary.contains(path)) throw new CopyRefusal(boundary.describe(path))
   if (correct !== entry)
     throw malformed(place, `the path ${entry}, which must be written as ${correct} to work on Linux`)

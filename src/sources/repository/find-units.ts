@@ -9,10 +9,10 @@ import type { Gap } from '#objects/model/gap'
 import { absolutePathOf, basename, dirname } from '#system/paths'
 import { listDirectory, manifestFileName } from '../list-directory'
 import { pathIn } from '../path-spelling'
-import type { InstalledRelease } from '../read-text'
+import type { InstalledRelease, ReadOptions } from '../read-text'
 import { isRenderRoot } from '../render-directory'
 import type { ReadBytes } from '../tree-reader'
-import { type Boundary, createBoundary } from './boundary'
+import { type Boundary, createBoundary, rememberRealPaths } from './boundary'
 import { isAtOrBelow } from './glob'
 import {
   isInDirectoryOf,
@@ -84,7 +84,10 @@ export type TracedRepository = Repository & {
 export type RepositoryLayout = Omit<Kustomizations, 'isComponent' | 'downloadOf'> & {
   readonly boundary: Boundary
   readonly readBytes?: ReadBytes | undefined
+  readonly parse?: ReadOptions['parse'] | undefined
   readonly isExcluded: (path: string) => boolean
+  /** True for a manifest file that the listing has found. Such a path is inside the boundary, and has the letter case of the disk. */
+  readonly isListed: (path: string) => boolean
   readonly roots: readonly RenderRoot[]
   /** The file of every kustomization, even if another one includes it. */
   readonly kustomizations: readonly string[]
@@ -118,7 +121,7 @@ const helmfile = /(?:^|[\\/])helmfile(?:\.d[\\/][^\\/]+)?\.ya?ml(?:\.gotmpl)?$/
  * `exclude` has glob patterns, relative to `directory`.
  */
 export async function findUnits(directory: string, exclude: readonly string[] = []): Promise<RepositoryLayout> {
-  const boundary = createBoundary(directory)
+  const boundary = createBoundary(directory, rememberRealPaths())
   const links: string[] = []
   const { files, ignored } = await listDirectory(directory, (path) => {
     const isInside = boundary.contains(path)
@@ -160,10 +163,12 @@ export async function findUnits(directory: string, exclude: readonly string[] = 
   )
   const mayHaveObjects = (link: string): boolean =>
     manifestFileName.test(link) || statSync(link, { throwIfNoEntry: false })?.isDirectory() === true
+  const listed = new Set(files)
   return {
     ...graph,
     boundary,
     isExcluded,
+    isListed: (path) => listed.has(path),
     roots,
     kustomizations,
     helmfiles: [...files, ...ignored].filter((file) => helmfile.test(file) && isOwn(file) && !isInChart(file)),

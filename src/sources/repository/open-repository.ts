@@ -42,7 +42,7 @@ export async function openRepository(
   const readWith = async (used: Settings, root: string, entryDirectory?: string): Promise<TracedRepository> => {
     const { allowedHosts, downloadTimeoutSeconds: timeoutSeconds } = used
     const found = (await kindOfPath(root)) === 'folder' ? await findUnits(root, used.exclude) : await findUnitAt(root)
-    const layout = { ...found, readBytes: options.readBytes }
+    const layout = { ...found, readBytes: options.readBytes, parse: options.parse }
     const tree = entryDirectory === undefined ? path : await findRoot(path)
     const given = await readValueFlags(options.values ?? [], layout, tree)
     return readRepository(layout, {

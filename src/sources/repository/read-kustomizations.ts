@@ -1,12 +1,13 @@
 /** Reads kustomizations and every kustomization that they include, to learn which files belong to each. */
 
 import { existsSync, readFileSync, statSync } from 'node:fs'
+import { getOrAdd } from '#base/get-or-add'
 import { isRecord } from '#base/json'
 import { parseYaml } from '#objects/manifests/text/parse-yaml'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
 import { splitYaml } from '#objects/manifests/text/split-yaml'
 import { absolutePathOf, dirname, isAbsolute, resolveLinks } from '#system/paths'
-import { isFile } from '../optional-files'
+import { isDirectory, isFile } from '../optional-files'
 import { correctSpelling, pathIn } from '../path-spelling'
 import { type Boundary, realPathOf } from './boundary'
 
@@ -26,6 +27,9 @@ export type RemovedEntry = { readonly file: string } & (
   | { readonly chart: RawRecord; readonly home: string; readonly namespace: unknown }
 )
 
+/** `spelling` is the entry as it must be written for Linux. */
+type ResolvedEntry = { readonly spelling: string; readonly path: string }
+
 /** Each function takes the path of a kustomization file, and covers its bases and components too. */
 export type Kustomizations = {
   readonly isComponent: (file: string) => boolean
@@ -41,6 +45,8 @@ export type Kustomizations = {
   readonly ownDataFilesOf: (file: string) => readonly string[]
   /** Returns the kustomization file of a directory that a kustomization names. */
   readonly fileAt: (path: string) => string | undefined
+  /** Resolves an entry even if it has backslashes or the wrong letter case. Rendering refuses such an entry. */
+  readonly resolveEntry: (file: string, entry: string) => ResolvedEntry
   /** Whether one of the kustomization files cannot be parsed. */
   readonly hasInvalidYaml: (file: string) => boolean
   /** Returns the first URL or Helm chart that a render would download. */
@@ -78,11 +84,20 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
   // A symbolic link can give one directory an unlimited number of paths.
   const byRealPath = new Map(found.map((file) => [realDirectoryOf(file), file]))
   const queue = new Set(found)
+  const filesOfDirectories = new Map<string, readonly string[]>()
   const fileAt = (path: string): string | undefined => {
-    const file = fileNames.map((name) => pathIn(path, name)).find(isFile)
+    const [file] = getOrAdd(filesOfDirectories, path, () =>
+      isDirectory(path) ? fileNames.map((name) => pathIn(path, name)).filter(isFile) : [],
+    )
     if (file === undefined || !boundary.contains(path)) return undefined
     return boundary.contains(file) ? (byRealPath.get(realDirectoryOf(file)) ?? file) : file
   }
+  const entries = new Map<string, ResolvedEntry>()
+  const resolveEntry = (file: string, entry: string): ResolvedEntry =>
+    getOrAdd(entries, `${file}\0${entry}`, () => {
+      const spelling = correctEntry(file, entry)
+      return { spelling, path: pathFrom(file, spelling) }
+    })
   const follow = (path: string): string => {
     const file = fileAt(path)
     if (file === undefined || !boundary.contains(file)) return file ?? path
@@ -91,7 +106,7 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
     return file
   }
   for (const file of queue) {
-    const locate = (entry: string): string => (remote.test(entry) ? entry : intendedPathFrom(file, entry))
+    const locate = (entry: string): string => (remote.test(entry) ? entry : resolveEntry(file, entry).path)
     const spec = await readKustomization(file)
     if (spec === undefined) unread.add(file)
     if (spec === undefined && splitYaml((await readSmallFile(file)) ?? '').some((one) => !('value' in parseYaml(one))))
@@ -124,6 +139,7 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
   const dataFilesOf = (file: string): readonly string[] => withIncludes(file).flatMap(ownDataFilesOf)
   const specsOf = (file: string): readonly (readonly [string, RawRecord])[] =>
     withIncludes(file).flatMap((one) => (specs.has(one) ? [[one, specs.get(one) ?? {}] as const] : []))
+  const contents = new Map<string, LocalContents>()
   return {
     isComponent: (file) => specs.get(file)?.kind === 'Component',
     includesOf: (file) => withIncludes(file).slice(1),
@@ -133,6 +149,7 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
     dataFilesOf,
     ownDataFilesOf,
     fileAt,
+    resolveEntry,
     hasInvalidYaml: (file) => withIncludes(file).some((one) => invalid.has(one)),
     remoteFileOf: (file) => dataFilesOf(file).find((path) => remote.test(path)),
     downloadOf: (file) =>
@@ -146,9 +163,12 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
           .filter((entry) => isAbsent(one, entry)),
       )[0],
     localContentsOf: (file) =>
-      localContents(
-        boundary,
-        specsOf(file).filter(([one]) => !unread.has(one)),
+      getOrAdd(contents, file, () =>
+        localContents(
+          boundary,
+          specsOf(file).filter(([one]) => !unread.has(one)),
+          resolveEntry,
+        ),
       ),
   }
 }
@@ -166,12 +186,12 @@ export function pathFrom(file: string, entry: string): string {
 }
 
 /** Resolves an entry even if it has backslashes or the wrong letter case. Rendering refuses such an entry. */
-export function intendedPathFrom(file: string, entry: string): string {
+function intendedPathFrom(file: string, entry: string): string {
   return pathFrom(file, correctEntry(file, entry))
 }
 
 /** Returns an entry of the kustomization `file` as it must be written for Linux. */
-export function correctEntry(file: string, entry: string): string {
+function correctEntry(file: string, entry: string): string {
   return correctSpelling(realDirectoryOf(file), entry)
 }
 
@@ -208,12 +228,20 @@ function withKnownKeys(value: unknown): unknown {
   return Object.fromEntries(entries)
 }
 
-function localContents(boundary: Boundary, specs: readonly (readonly [string, RawRecord])[]): LocalContents {
+function localContents(
+  boundary: Boundary,
+  specs: readonly (readonly [string, RawRecord])[],
+  resolveEntry: Kustomizations['resolveEntry'],
+): LocalContents {
+  const writtenPathOf = (file: string, entry: string): string => {
+    const { spelling, path } = resolveEntry(file, entry)
+    return spelling === entry ? path : pathFrom(file, entry)
+  }
   const kustomizations = new Map(specs.map(([file, spec]) => [file, withoutDownloads(file, spec)]))
   return {
     kustomizations,
     resources: [...kustomizations]
-      .flatMap(([file, spec]) => entriesOf(spec).map((entry) => pathFrom(file, entry)))
+      .flatMap(([file, spec]) => entriesOf(spec).map((entry) => writtenPathOf(file, entry)))
       .filter(boundary.contains),
     removed: specs.flatMap(([file, spec]): readonly RemovedEntry[] => [
       ...textsAt(spec, ['resources', 'bases']).flatMap((url) => (remote.test(url) ? { file, url } : [])),

@@ -225,9 +225,16 @@ function tryCopy(
   layout: RepositoryLayout,
   objectsFor: ObjectsFor,
 ): KustomizationCopy | Unrendered {
-  const { boundary, fileAt, readBytes } = layout
+  const { boundary, fileAt, resolveEntry, readBytes } = layout
   try {
-    return copyKustomization(root, { boundary, fileAt, readBytes, specOf: (file) => specs.get(file), objectsFor })
+    return copyKustomization(root, {
+      boundary,
+      fileAt,
+      resolveEntry,
+      readBytes,
+      specOf: (file) => specs.get(file),
+      objectsFor,
+    })
   } catch (error) {
     if (!(error instanceof CopyRefusal)) throw error
     return { reason: error.message, isBroken: error.isBroken || layout.hasInvalidYaml(root), isRefused: true }
@@ -247,7 +254,7 @@ export async function renderCopy(
   const copy = tryCopy(file, specs, layout, objectsFor)
   if ('reason' in copy) return copy
   try {
-    return await renderDirectory(file, { copy })
+    return await renderDirectory(file, { copy, parse: layout.parse })
   } catch (error) {
     if (error instanceof EmptyRenderFailure) return { value: [], findings: [] }
     if (!(error instanceof Failure)) throw error
