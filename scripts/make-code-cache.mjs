@@ -26,6 +26,7 @@ const commands = [
 
 // A variable such as PORTOLAN_BROKER must not make the build contact a server.
 for (const name of Object.keys(process.env)) if (name.startsWith('PORTOLAN_')) delete process.env[name]
+process.env.PORTOLAN_PROGRESS = '0'
 process.env.KUBECONFIG = join(policies, 'no-kubeconfig')
 // Each command adds its own listeners.
 for (const emitter of [process, process.stdout, process.stderr]) emitter.setMaxListeners(0)

@@ -16,6 +16,8 @@ export type Io = {
   readonly mayUseKernel?: boolean
   /** Receives the name of the kubeconfig context before its cluster is read. */
   readonly onContext?: (name: string) => void
+  /** Receives the name of each step that can take long, such as `writing the files`. */
+  readonly onStep?: (step: string) => void
   /** Set by a server that runs many commands on the same files. */
   readonly memory?: InputMemory
 }

@@ -45,7 +45,9 @@ export async function reviewDirectory(
 ): Promise<ExitCode> {
   const { flags, files } = setting
   const store = files?.store
+  io.onStep?.('reading the flows')
   const { findings, ...reviewer } = await openReviewer(io, context, flags, store)
+  io.onStep?.('reviewing the connections')
   const decide = (decisions: readonly GivenDecision[], earlier?: Reviews): Reviews =>
     reviewer.decide(choicesOf(decisions), earlier)
   const answers = flags.interactive && files ? openAnswerStore(files.directory, flags) : undefined
@@ -58,6 +60,7 @@ export async function reviewDirectory(
       review: setting.command,
       place: printLinesPlace(files?.directory ?? 'DIR', flags.from, clusterOptions(flags)),
     })
+  if (review.paths.size > 0) io.onStep?.('writing the files')
   await store?.write(review)
   if (interaction !== undefined) answers?.change([], interaction.settled)
   if (review.isCluster && given.length > 0 && review.paths.size === 0)
