@@ -11,3 +11,12 @@ export function memoize<Key extends object, Value>(compute: (key: Key) => Value)
     return value
   }
 }
+
+/** Returns a function that computes a value on its first call, and keeps it. */
+export function once<T>(make: () => T): () => T {
+  let created: { readonly value: T } | undefined
+  return () => {
+    created ??= { value: make() }
+    return created.value
+  }
+}

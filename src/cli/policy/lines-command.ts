@@ -7,7 +7,6 @@ import { withServiceWord } from '#policies/check/resolve-ends'
 import type { TypedConnection } from '#policies/check/verdict'
 import { parsePattern, parsePatternEnd } from '#policies/patterns/parse-pattern'
 import type { Pattern } from '#policies/patterns/pattern'
-import { podEndsOf } from '#policies/patterns/pattern'
 import { hasArrow } from '#policies/patterns/typed-text'
 import { closeNamespaces } from '#policies/source/close-namespace'
 import { compileSource } from '#policies/source/compile-source'
@@ -22,11 +21,7 @@ import type { WorkloadEnd } from '#policies/store/lines/workload-line'
 import type { Workspace } from '#policies/store/workspace'
 import type { LinesAction } from '#policies/words/lay-out-lines'
 
-export type LinesCommand = {
-  readonly run: (workspace: Workspace, setting: LinesSetting) => LinesOutcome
-  /** The namespaces of an allowed connection, if it names them. The other directories may not matter then. */
-  readonly allowedEnds?: readonly string[] | undefined
-}
+export type LinesCommand = (workspace: Workspace, setting: LinesSetting) => LinesOutcome
 
 /** It throws for a mistake in the arguments. */
 export function commandOfAction(action: LinesAction, reason: string | undefined): LinesCommand {
@@ -37,30 +32,26 @@ export function commandOfAction(action: LinesAction, reason: string | undefined)
       if (action.kind === 'allow' && pattern.ports === undefined)
         throw badArgument(`${action.connection[1]} needs its port; add :PORT, or ':*' for all`)
       const choice = { verb: action.kind === 'allow' ? 'allow' : 'deny', pattern, reason: reason || undefined } as const
-      const ends = podEndsOf(pattern).map(({ namespace }) => namespace)
-      return {
-        run: (workspace, setting) => setLines(workspace, choice, setting),
-        allowedEnds: action.kind === 'allow' && !ends.some(isGlob) ? ends : undefined,
-      }
+      return (workspace, setting) => setLines(workspace, choice, setting)
     }
     case 'remove': {
       const row = parseImportedForm(action.connection)
-      if (row !== undefined) return { run: (workspace, setting) => removeRowSet(workspace, row, setting) }
+      if (row !== undefined) return (workspace, setting) => removeRowSet(workspace, row, setting)
       const pattern = parseConnectionOf(action.kind, action.connection)
-      return { run: (workspace, setting) => removeConnection(workspace, pattern, setting) }
+      return (workspace, setting) => removeConnection(workspace, pattern, setting)
     }
     case 'remove-workload': {
       const workload = parseWorkload(action.workload, '--workload')
-      return { run: (workspace, setting) => removeWorkload(workspace, workload, setting) }
+      return (workspace, setting) => removeWorkload(workspace, workload, setting)
     }
     case 'rename': {
       const renamings = action.renamings.map(parseRenaming)
-      return { run: (workspace, setting) => renameWorkloads(workspace, renamings, setting) }
+      return (workspace, setting) => renameWorkloads(workspace, renamings, setting)
     }
     case 'close':
-      return { run: (workspace, setting) => closeNamespaces(workspace, action.namespaces, setting) }
+      return (workspace, setting) => closeNamespaces(workspace, action.namespaces, setting)
     default:
-      return { run: (workspace, setting) => compileSource(workspace, setting) }
+      return (workspace, setting) => compileSource(workspace, setting)
   }
 }
 

@@ -11,19 +11,23 @@ import { collectEvidence } from '#policies/assessment/collect-evidence'
 import { knownObjectsOf } from '#policies/plans/known-objects'
 import type { KnownObjects } from '#policies/source/lines-setting'
 import { findRoot } from '#sources/policies/find-root'
+import type { ReadOptions } from '#sources/read-text'
 import { relative } from '#system/paths'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
 import type { Io } from '../io'
 import { namesObjects } from './names-objects'
-import { readOwnObjects } from './read-own-objects'
+import { type OwnObjectFlags, readOwnObjects } from './read-own-objects'
 
 /** `manifests` is the result of `findManifests`. */
-export type ObjectPlaces = { readonly directory: string; readonly manifests: string | undefined }
+export type ObjectPlaces = Pick<ReadOptions, 'parse'> & {
+  readonly directory: string
+  readonly manifests: string | undefined
+}
 
 /** Only a command that cannot succeed without objects tries the current context of the kubeconfig. */
 export async function readKnownObjects(
   io: Io,
-  { directory, manifests }: ObjectPlaces,
+  { directory, manifests, ...reading }: ObjectPlaces,
   flags: ContextFlags,
   isRequired: boolean,
 ): Promise<KnownObjects> {
@@ -39,7 +43,8 @@ export async function readKnownObjects(
   }
   const objects = namesObjects(flags)
     ? await readNamed()
-    : ((await readManifests(manifests ?? directory, flags)) ?? (isRequired ? await readCluster() : undefined))
+    : ((await readManifests(manifests ?? directory, { ...flags, ...reading })) ??
+      (isRequired ? await readCluster() : undefined))
   return knownObjectsAmong(io, flags, objects)
 }
 
@@ -65,7 +70,7 @@ export function knownObjectsIn(context: Context): KnownObjects {
 }
 
 /** A directory with only policies can be part of a repository that has the workloads. */
-async function readManifests(directory: string, flags: ContextFlags): Promise<LoadedObjects | undefined> {
+async function readManifests(directory: string, flags: OwnObjectFlags): Promise<LoadedObjects | undefined> {
   const own = await orNothing(readOwnObjects(directory, flags))
   if (own !== undefined) return own.objects
   const root = await findRoot(directory)

@@ -10,7 +10,7 @@ import type { ReadOptions } from '#sources/read-text'
 import { basename, relative, resolve } from '#system/paths'
 import type { LoadedObjects } from '../input/read-inputs-objects'
 
-type Flags = Pick<ReadOptions, 'charts' | 'download' | 'values'> & {
+export type OwnObjectFlags = Pick<ReadOptions, 'charts' | 'download' | 'values' | 'parse'> & {
   readonly base?: string
   readonly namespace?: string | undefined
   readonly allNamespaces?: boolean
@@ -23,10 +23,10 @@ type Flags = Pick<ReadOptions, 'charts' | 'download' | 'values'> & {
  */
 export async function readOwnObjects(
   directory: string,
-  flags: Flags,
+  flags: OwnObjectFlags,
   { namesRoot = false } = {},
 ): Promise<{ readonly objects: LoadedObjects; readonly doubts: readonly string[] }> {
-  const { base, charts, download, values } = flags
+  const { base, charts, download, values, parse } = flags
   const trees = base === undefined ? undefined : await pairTrees(base, directory)
   const path = trees?.base.directory ?? directory
   if (!isDirectory(path))
@@ -37,6 +37,7 @@ export async function readOwnObjects(
     charts,
     download,
     values: trees === undefined ? values : pathsInBase(values, trees.base, trees.head),
+    ...(parse && { parse }),
     isRepository: true,
     // A chart that is the directory itself gets its release name from the head on both sides.
     rootName: trees && basename(resolve(trees.head.directory)),
@@ -59,7 +60,7 @@ export async function readOwnObjects(
   return { objects: { cluster, findings, namespace: 'default' }, doubts }
 }
 
-async function adviceOnRoot(directory: string, flags: Flags): Promise<readonly string[]> {
+async function adviceOnRoot(directory: string, flags: OwnObjectFlags): Promise<readonly string[]> {
   const top = await findRoot(directory)
   if (relative(top, directory) === '') return []
   const root = relative('.', top) || '.'

@@ -9,6 +9,7 @@ import { terminalStyle } from '#cli/io'
 import { printDay } from '#flows/instant'
 import { accessFile } from '#policies/access/access-line'
 import { checkFiles } from '#policies/check/check-files'
+import { createPolicyParser } from '#policies/files/policy-parser'
 import { olderNamespacesAmong } from '#policies/source/convert-files'
 import type { LinesOutcome, LinesReport } from '#policies/source/lines-report'
 import type { KnownObjects, LinesSetting } from '#policies/source/lines-setting'
@@ -28,6 +29,7 @@ import { findManifests } from '#sources/policies/find-manifests'
 import { findOverlaidDirectory } from '#sources/policies/find-overlaid-directory'
 import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import type { OpenOptions, PolicyStore } from '#sources/policies/open-policies'
+import { findGitRoot } from '#sources/repository/boundary'
 import { dirname } from '#system/paths'
 import type { ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
@@ -50,36 +52,31 @@ export async function runLines(
   const command = commandOfAction(action, flags.reason)
   const further = action.kind === 'close' ? action.namespaces : []
   const { charts, download, values } = flags
-  const reading = { charts, download, values, snapshots: await snapshotsAmong(flags.from) }
-  tuneCompilerForDirectory(directory)
+  // The command reads the manifests for the policies, for the objects, and for the proof of its edit.
+  const parse = createPolicyParser(() => true)
+  const reading = { charts, download, values, parse, snapshots: await snapshotsAmong(flags.from) }
+  // An overlay has few files itself, and the command reads the repository around it.
+  tuneCompilerForDirectory(findGitRoot(directory) ?? directory)
   const { today, commandOf, compileCommand } = settingOfDirectory(directory)
-  const open = (allowedEnds?: readonly string[]): Promise<OpenedLines> =>
-    openLines(directory, { ...reading, allowedEnds }, { further, mayEditBase: !('connection' in action) }).catch(
-      (error) => Promise.reject(withRepair(error, directory)),
-    )
-  const runOn = (workspace: Workspace, objects: KnownObjects | undefined): LinesOutcome =>
-    command.run(workspace, { today, objects, commandOf })
-  const decide = async (opened: OpenedLines): Promise<LinesOutcome & OpenedLines> => {
+  const decide = async (): Promise<LinesOutcome & OpenedLines> => {
+    io.onStep?.('reading the files')
+    const opened = await openLines(directory, reading, { further, mayEditBase: !('connection' in action) })
     const { store, workspace, base } = opened
-    if (store.isPartial) {
-      // The whole directory has the hints of an error, and the policies that are evaluated with objects.
-      const outcome = undefinedOnError(() => runOn(workspace, undefined))
-      return outcome === undefined ? decide(await open()) : { ...outcome, ...opened }
-    }
     if (!('connection' in action) && action.kind !== 'close') rejectEmptyDirectory(workspace, directory)
     if (base !== undefined) io.err(noteOnSharedBase(base))
-    const places = { directory, manifests: findManifests(store.repository) }
-    return { ...(await withObjects(io, places, flags, (objects) => runOn(workspace, objects))), ...opened }
+    io.onStep?.('compiling and checking the lines')
+    const places = { directory, manifests: findManifests(store.repository), parse }
+    const outcome = await withObjects(io, places, flags, (objects) => command(workspace, { today, objects, commandOf }))
+    return { ...outcome, ...opened }
   }
   const {
     report: found,
     edited,
     store,
     workspace: given,
-  } = await decide(await open(namesObjects(flags) ? undefined : command.allowedEnds)).catch((error) =>
-    Promise.reject(withRepair(error, directory)),
-  )
+  } = await decide().catch((error) => Promise.reject(withRepair(error, directory)))
   const isCheck = action.kind === 'check'
+  io.onStep?.(isCheck ? 'comparing the files' : 'writing the files')
   if (!isCheck) await store.write(edited)
   const files = listChangedFiles(edited, store)
   const changed = [...new Set(files.map(({ path }) => path))]

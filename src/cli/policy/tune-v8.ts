@@ -1,8 +1,10 @@
 /** Process-wide settings that limit the time and the memory which V8 spends on a large review. */
+
 import { readdirSync, statSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { undefinedOnError } from '#base/failure'
 import type { Cluster } from '#objects/model/cluster'
+import { join } from '#system/paths'
 import type { FlowSource } from '../input/broker-flows'
 
 /** V8 rejects its code cache once a flag changes. That would slow a small review, and spoil the cache that the build saves. */
@@ -23,12 +25,22 @@ export function tuneCompilerFor({ pods }: Cluster): void {
   if (pods.size >= minPods) tuneCompiler()
 }
 
-const minDirectories = 30
+const minManifests = 300
+const maxListedDirectories = 200
 
-/** The same for a command that reads no pods. A directory of policies usually has a subdirectory for each namespace. */
+/** The same for a command that reads no pods. It stops counting early, because a repository can be huge. */
 export function tuneCompilerForDirectory(directory: string): void {
-  const entries = undefinedOnError(() => readdirSync(directory, { withFileTypes: true })) ?? []
-  if (entries.filter((entry) => entry.isDirectory()).length >= minDirectories) tuneCompiler()
+  const queue = [directory]
+  let manifests = 0
+  for (const parent of queue) {
+    for (const entry of undefinedOnError(() => readdirSync(parent, { withFileTypes: true })) ?? []) {
+      if (/\.ya?ml$/.test(entry.name)) manifests++
+      if (entry.isDirectory() && !entry.name.startsWith('.') && queue.length < maxListedDirectories)
+        queue.push(join(parent, entry.name))
+    }
+    if (manifests >= minManifests) break
+  }
+  if (manifests >= minManifests) tuneCompiler()
 }
 
 const minFileBytes = 2_000_000

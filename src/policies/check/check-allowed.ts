@@ -122,7 +122,7 @@ export function uncheckedOf(workspace: Workspace, pattern: Pattern): readonly Un
   if (statedLinesOf(workspace, id).some((line) => !containsPorts(ports, line.ports))) return []
 
   // A review has written the rules of this very connection.
-  if (connectionsOfTitle(printPattern(pattern)).every((own) => hasReviewedLine(workspace, own))) return []
+  if (connectionsOfTitle(printPattern(pattern)).every((own) => hasReviewedLine(workspace, server, own))) return []
   const atClient = reviewedLinesTo(workspace, server).filter(
     ({ direction, hasNoRule }) => direction !== 'ingress' && !hasNoRule,
   )

@@ -74,8 +74,8 @@ export function leaksOfPattern(workspace: Workspace, pattern: Pattern): readonly
 }
 
 function denialsOfPattern(workspace: Workspace, pattern: Pattern): readonly AccessLine[] {
-  const home = compiledNamespacesOf(workspace).find(({ line }) =>
-    podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, line.name)),
+  const [home] = compiledNamespacesOf(workspace, (name) =>
+    podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, name)),
   )
   const context = contextOfStore(storeOf(workspace), home?.target.platform)
   return linesOfRow(context, rowOfPattern('deny', pattern, new Map()), '')
@@ -211,9 +211,9 @@ function sparedPatternsOf(workspace: Workspace, denial: AccessLine): readonly Pa
   if (!deniesSet(denial)) return []
   const table = workloadsOfStore(storeOf(workspace))
   const ends = namespacesOfLine(denial)
-  const permits = compiledNamespacesOf(workspace)
-    .filter(({ line }) => ends.length === 0 || ends.includes(line.name))
-    .flatMap(({ lines }) => lines.permits)
+  const permits = compiledNamespacesOf(workspace, (name) => ends.length === 0 || ends.includes(name)).flatMap(
+    ({ lines }) => lines.permits,
+  )
   return permits
     .filter((permit) => spares(denial, permit))
     .flatMap((permit) => patternOfConnection(wordsOfAccess(table, permit)) ?? [])

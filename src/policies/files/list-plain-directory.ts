@@ -209,7 +209,7 @@ const placeholder = /^[^#\n]*(?:\{\{|\$\{)/m
  * Another object of the file can have such characters in a script or a message.
  */
 function isTemplate(text: string, path: string): boolean {
-  if (!placeholder.test(text)) return false
+  if (!/[{$]\{/.test(text) || !placeholder.test(text)) return false
   const { value, refusal, gaps = [] } = parseManifestText(text, path)
   if (refusal !== undefined || gaps.length > 0 || /^\{\{/m.test(text)) return true
   return value.some(isNetworkPolicy) && splitDocuments(text).some((one) => mayHavePolicy(one) && placeholder.test(one))

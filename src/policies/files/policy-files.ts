@@ -46,14 +46,7 @@ export function parsePolicyFiles(
   scope: 'all' | 'own' = 'all',
 ): ParsedFiles {
   const rendering = 'policies' in given ? given : undefined
-  const { policies, templated, homes, doubts }: DirectoryListing =
-    rendering === undefined
-      ? listPlainDirectory(files, namespace, root, given, scope)
-      : {
-          ...rendering,
-          templated: [],
-          policies: predictRendering(rendering, files, (path) => parsePolicies(files, path, root, given)),
-        }
+  const { policies, templated, homes, doubts } = listPolicyFiles(files, namespace, root, given, scope)
   const [manifests, locks] = [new Map<string, RawObject>(), new Map<string, string>()]
   const releases = new Map<string, PolicyRelease>()
   const shared = new Set<string>()
@@ -92,6 +85,19 @@ export function parsePolicyFiles(
     deployed: given.deployed,
     doubts: notes,
   }
+}
+
+/** Finds the manifests of the policies, and does not parse their fields. */
+export function listPolicyFiles(
+  files: PolicyFiles,
+  namespace: string,
+  root: string,
+  given: Rendering | PlainDirectory = { doubts: [] },
+  scope: 'all' | 'own' = 'all',
+): DirectoryListing {
+  if (!('policies' in given)) return listPlainDirectory(files, namespace, root, given, scope)
+  const policies = predictRendering(given, files, (path) => parsePolicies(files, path, root, given))
+  return { ...given, templated: [], policies }
 }
 
 /**

@@ -2,16 +2,14 @@
 
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
 import { namespacesOfLine } from '#policies/access/access-line'
-import type { ParsedFiles } from '#policies/files/policy-files'
 import { deletedFile, isKustomization, namespaceOf } from '#policies/files/policy-manifest'
 import type { StoredRow } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
 import { homeFileOf, parseAccessOf } from '#policies/store/decision-store'
 import { accessPathOf } from '#policies/store/decisions'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
-import { accessFileOf, parseInput, storeOf } from '#policies/store/workspace'
+import { accessFileOf, listInput, storeOf } from '#policies/store/workspace'
 import type { Edited } from './edit-workspace'
 import { folderOf } from './target'
 
@@ -64,7 +62,9 @@ function changedKeysByNamespace(
   const old = given.get(first)?.files ?? files
   const changed = new Set([...files.keys()].filter((key) => files.get(key) !== (old.get(key) ?? deletedFile)))
   const keysOf = (namespace: string, input: NamespaceInput | undefined): readonly string[] =>
-    input === undefined ? [] : (keysByNamespace(parseInput(namespace, input)).get(namespace) ?? [])
+    (input === undefined ? [] : listInput(namespace, input).policies).flatMap(({ object }) =>
+      namespaceOf(object) === namespace ? object.origin.file : [],
+    )
   const own = inputs.map(([namespace, input]) => {
     const keys = [...keysOf(namespace, given.get(namespace)), ...keysOf(namespace, input)]
     return [namespace, keys.filter((key) => changed.has(key))] as const
@@ -78,8 +78,3 @@ function changedKeysByNamespace(
     .filter(([namespace]) => isWritten(namespace))
     .map(([namespace, keys], at) => [namespace, [...keys, ...others.filter((key) => at === 0 || isKustomization(key))]])
 }
-
-const keysByNamespace = memoize(({ manifests }: ParsedFiles): ReadonlyMap<string | undefined, readonly string[]> => {
-  const byNamespace = groupBy([...manifests.values()], namespaceOf)
-  return new Map([...byNamespace].map(([namespace, own]) => [namespace, own.map(({ origin }) => origin.file)]))
-})

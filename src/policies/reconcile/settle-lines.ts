@@ -14,8 +14,8 @@ import { accessFormat } from '#policies/store/access-file'
 import { answering, meetsDenial } from '#policies/store/answers'
 import type { DecisionStore, StoredFile } from '#policies/store/decision-store'
 import { inheritedFilesOf, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
-import type { Decisions } from '#policies/store/decisions'
 import { patternWithId } from '#policies/store/decisions'
+import type { WorkspaceDecisions } from '#policies/store/join-decisions'
 import { decisionsOfWorkspace } from '#policies/store/join-decisions'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import { linesOfStated } from '#policies/store/lines/expand-stated'
@@ -37,7 +37,7 @@ export function settleLines(
   today: string,
 ): NamespaceLines {
   const decisions = knownDecisions(workspace)
-  const answered = answering(decisions.access.lines, decisions.waits)
+  const answered = answering(decisions.decisiveLines, decisions.waits)
   const isStated = (facts: LineFacts): boolean => facts.by !== 'pattern' || isPatternStated(workspace, facts.id)
   const isWaitOver = ({ verb, id, waitId = id }: LineFacts): boolean =>
     verb === 'wait' && isDeniedAtClient(decisions, id, waitId)
@@ -62,9 +62,9 @@ function asNewWait<Facts extends LineFacts>(facts: Facts, date: string): Facts {
 }
 
 /** The client's line holds a wait, so its denial ends the server's line too. */
-function isDeniedAtClient(decisions: Decisions, id: string, waitId: string): boolean {
+function isDeniedAtClient(decisions: WorkspaceDecisions, id: string, waitId: string): boolean {
   if (decisions.waits.some((wait) => wait.id === waitId)) return false
-  const { lines } = decisions.access
+  const { decisiveLines: lines } = decisions
   return lines.some((line) => line.verb === 'wait' && line.id === id && meetsDenial(line, lines))
 }
 
@@ -116,8 +116,7 @@ type Regrouping = {
 function regroupingOf(workspace: Workspace, { namespace, surroundings }: ReconcileTarget): Regrouping {
   const { groups, access } = knownDecisions(workspace)
   const stated = groups.map(endOfLabeledPods)
-  const named = namedGroupsOf(access.lines)
-  const typed = stated.filter((group) => !named.some((one) => containsEnd(group, one)))
+  const typed = stated.filter((group) => !namedGroupsOf(access.lines).some((one) => containsEnd(group, one)))
   const isDeleted = (group: AccessEnd): boolean => {
     const home = namespaceOfEnd(group)
     const isRead = home === undefined ? sharedFilesOf(storeOf(workspace)).length > 0 : isConverted(workspace, home)

@@ -43,8 +43,12 @@ export function compiledNamespaceOf(workspace: Workspace, namespace: string): Co
 
 const known = memoize((_workspace: Workspace) => new Map<string, CompiledNamespace | undefined>())
 
-export function compiledNamespacesOf(workspace: Workspace): readonly CompiledNamespace[] {
-  return [...workspace.keys()].flatMap((namespace) => compiledNamespaceOf(workspace, namespace) ?? [])
+/** It parses the policies of each wanted namespace, so a claim about one connection names its ends. */
+export function compiledNamespacesOf(
+  workspace: Workspace,
+  isWanted: (namespace: string) => boolean = () => true,
+): readonly CompiledNamespace[] {
+  return [...workspace.keys()].filter(isWanted).flatMap((namespace) => compiledNamespaceOf(workspace, namespace) ?? [])
 }
 
 function surroundingsOf(folder: PolicyFolder, line: NamespaceLine): TargetSurroundings {

@@ -23,8 +23,10 @@ export function withoutEmptiedPolicies(
   after: Workspace,
   removed: readonly WorkloadLine[] = [],
 ): LinesEdit {
+  const isAffected = (name: string): boolean =>
+    after.get(name)?.files !== before.get(name)?.files || removed.some(({ namespace }) => namespace === name)
   const emptied = new Map(
-    compiledNamespacesOf(after).flatMap((compiled) => {
+    compiledNamespacesOf(after, isAffected).flatMap((compiled) => {
       const { name } = compiled.line
       const used = policiesInFiles(before, name).filter((policy) => rulesOfPolicy(policy).length > 0)
       const isEnded = ({ meta }: EditablePolicy): boolean =>

@@ -2,6 +2,7 @@
 
 import { didYouMean } from '#base/closest-name'
 import { groupBy } from '#base/group-by'
+import { once } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import { directions, namespaceOfEnd } from '#policies/access/access'
 import type { AccessLine, StoredAccess } from '#policies/access/access-line'
@@ -18,7 +19,7 @@ import { isOlderLine, parseOlderLine } from './lines/older-line'
 import { parsePlatformLine, unknownPlatform } from './lines/platform-line'
 import type { LineContext } from './lines/resolve-word'
 import type { Row } from './lines/row'
-import { isStatedRow, parseRow, printRow, rowOfPattern } from './lines/row'
+import { isPlainRow, isStatedRow, parseRow, printRow, rowOfPattern } from './lines/row'
 import { indexWorkloads, parseWorkloadLine } from './lines/workload-line'
 import type { StatedPattern } from './pattern-decisions'
 import { linesOutside } from './permits'
@@ -46,6 +47,8 @@ export type AccessFile = Omit<AccessOutline, 'connections'> &
     readonly rows: readonly StoredRow[]
     readonly olderRows: readonly (Annotated & { readonly line: AccessLine })[]
     readonly patterns: readonly StatedPattern[]
+    /** The lines that can affect others, such as denials, waits and answers. `lines` also expands the plain rows. */
+    readonly decisiveLines: readonly AccessLine[]
   }
 
 /** One line, without its remark. `comments` are the lines directly above it. */
@@ -131,16 +134,26 @@ export function expandOutline({ connections, ...outline }: AccessOutline): Acces
     return { ...statement, remark: '', line }
   })
   const unconverted = namespaces.filter((name) => !context.namespaces.has(name))
-  const lines = [
+  const linesWith = (some: readonly StoredRow[]): readonly AccessLine[] => [
     ...[...context.namespaces.values()].flatMap((line) => dnsLinesOf(line, context.platform)),
-    ...rows.flatMap((row) => row.lines),
+    ...some.flatMap((row) => row.lines),
     ...withoutConverted(
       olderRows.map(({ line }) => line),
       context,
       unconverted,
     ),
   ]
-  return { ...outline, lines, rows, olderRows, patterns: rows.flatMap(({ patterns }) => patterns) }
+  const allLines = once(() => linesWith(rows))
+  return {
+    ...outline,
+    rows,
+    olderRows,
+    patterns: rows.flatMap(({ patterns }) => patterns),
+    decisiveLines: linesWith(rows.filter(({ row }) => !isPlainRow(row))),
+    get lines() {
+      return allLines()
+    },
+  }
 }
 
 /** A person who starts a file need not type its format. Every release has written one, so other files have lost it. */
@@ -239,7 +252,10 @@ function parseStoredRow(context: LineContext, statement: Statement, limit: Limit
   limit(row.clients.length * row.servers.length * (row.ports?.list.length ?? 1), place)
   const [remark = '', seen] = whole.split(/\s*# seen: (.*)/s)
   const text = statement.text.slice(0, statement.text.length - whole.length).trim()
-  const { patterns, lines } = expandRow(context, row, place)
+  const expand = once(() => {
+    const { patterns, lines } = expandRow(context, row, place)
+    return { patterns, lines: seen === undefined ? lines : lines.map((line) => ({ ...line, seen })) }
+  })
   return {
     text,
     remark,
@@ -247,8 +263,11 @@ function parseStoredRow(context: LineContext, statement: Statement, limit: Limit
     row,
     place,
     seen,
-    patterns,
-    lines: seen === undefined ? lines : lines.map((line) => ({ ...line, seen })),
+    // Most rows are plain, and a command about one connection expands only those of its ends.
+    patterns: isPlainRow(row) ? [] : expand().patterns,
+    get lines() {
+      return expand().lines
+    },
   }
 }
 

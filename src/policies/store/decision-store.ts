@@ -119,7 +119,7 @@ export const parseTextOf = memoize(({ path, text = '' }: StoredFile) => parseDec
 /** Returns the decisions of both files. */
 export const parseDecisionsOf = memoize((file: StoredFile): DecisionsFile => {
   const access = parseAccessOf(file)
-  return joinDecisionsFiles([parseTextOf(file), statementsOf(access), decisionsOfLines(access.lines)])
+  return joinDecisionsFiles([parseTextOf(file), statementsOf(access), decisionsOfLines(access.decisiveLines)])
 })
 
 export function parseAccessOf(file: StoredFile): AccessFile {

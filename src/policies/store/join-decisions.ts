@@ -1,5 +1,7 @@
 /** Joins what all files of a workspace decide. */
 
+import { once } from '#base/memoize'
+import type { AccessLine } from '#policies/access/access-line'
 import { linesOfOlderWaits } from '#policies/store/upgrade/lines-of-comments'
 import { rejectLostDecisions } from '#policies/store/upgrade/second-copies'
 import { answering, orphanedWaits, unansweredWaits } from './answers'
@@ -13,31 +15,44 @@ import { decisionsOfLines, joinDecisionsFiles, statementsOf } from './line-decis
 import type { Workspace } from './workspace'
 import { storeOf } from './workspace'
 
-export function decisionsOfWorkspace(workspace: Workspace): Decisions {
+/** `decisiveLines` are the lines of `access` without those of plain rows. */
+export type WorkspaceDecisions = Decisions & { readonly decisiveLines: readonly AccessLine[] }
+
+export function decisionsOfWorkspace(workspace: Workspace): WorkspaceDecisions {
   const [own, inherited] = [ownFilesOf(storeOf(workspace)), inheritedFilesOf(storeOf(workspace))]
-  const ownLines = own.flatMap((file) => parseAccessOf(file).lines)
   const decisions = joinDecisions([
     ...inherited.map((file) => forEveryCluster(parseDecisionsOf(file))),
     ...own.flatMap((file) => [parseTextOf(file), statementsOf(parseAccessOf(file))]),
-    decisionsOfLines(ownLines),
+    decisionsOfLines(own.flatMap((file) => parseAccessOf(file).decisiveLines)),
   ])
-  // The queries that the DNS proxy passes are part of another line's connection.
-  const lines = [...inherited.flatMap((file) => parseAccessOf(file).lines), ...ownLines].filter(
-    ({ lookups }) => lookups === undefined,
-  )
+  const decisive = linesOfFiles([...inherited, ...own], 'decisiveLines')
   for (const file of own) rejectLostDecisions(file, decisions)
   const namespaces = [...new Set(own.flatMap((file) => parseAccessOf(file).namespaces))]
   const converted = new Set(own.flatMap((file) => [...parseAccessOf(file).context.namespaces.keys()]))
-  const waits = unansweredWaits([...decisions.waits, ...orphanedWaits(decisions, lines, converted)], lines)
+  const waits = unansweredWaits([...decisions.waits, ...orphanedWaits(decisions, decisive, converted)], decisive)
+  const ofOlderWaits = linesOfOlderWaits(workspace, waits, decisive)
+  const settle = (lines: readonly AccessLine[]): readonly AccessLine[] => [
+    ...lines.map(answering(decisive, waits)),
+    ...ofOlderWaits,
+  ]
+  const allLines = once(() => settle(linesOfFiles([...inherited, ...own], 'lines')))
   return {
     ...decisions,
     waits,
+    decisiveLines: settle(decisive),
     access: {
       namespaces,
       olderNamespaces: own.flatMap((file) => parseAccessOf(file).olderNamespaces ?? []),
-      lines: [...lines.map(answering(lines, waits)), ...linesOfOlderWaits(workspace, waits, lines)],
+      get lines() {
+        return allLines()
+      },
     },
   }
+}
+
+function linesOfFiles(files: readonly StoredFile[], which: 'lines' | 'decisiveLines'): readonly AccessLine[] {
+  // The queries that the DNS proxy passes are part of another line's connection.
+  return files.flatMap((file) => parseAccessOf(file)[which]).filter(({ lookups }) => lookups === undefined)
 }
 
 /**
@@ -50,8 +65,10 @@ function forEveryCluster(file: DecisionsFile): DecisionsFile {
 
 /** Returns everything that the files decide. */
 export function decisionsOfFiles(files: readonly StoredFile[]): Decisions {
-  const lines = files.flatMap((file) => parseAccessOf(file).lines).filter(({ lookups }) => lookups === undefined)
-  return { ...joinDecisions(files.map(parseDecisionsOf)), access: { namespaces: [], lines } }
+  return {
+    ...joinDecisions(files.map(parseDecisionsOf)),
+    access: { namespaces: [], lines: linesOfFiles(files, 'lines') },
+  }
 }
 
 function joinDecisions(files: readonly DecisionsFile[]): Decisions {

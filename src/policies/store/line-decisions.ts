@@ -60,8 +60,9 @@ export const statementsOf = memoize(({ patterns, groups, context, rows }: Access
 })
 
 /** A typed denial counts by the names in it, also before the file says which pods those stand for. */
-export function undefinedDenialsOf({ row, lines, place }: StoredRow): readonly StoredDecision[] {
-  if (row.verb !== 'deny' || lines.length > 0) return []
+export function undefinedDenialsOf(stored: StoredRow): readonly StoredDecision[] {
+  const { row, place } = stored
+  if (row.verb !== 'deny' || stored.lines.length > 0) return []
   const ports = (row.ports?.list ?? [allPorts]).flatMap(withProtocols).filter((port) => port.kind === 'numbers')
   return patternsOfRow(row).flatMap(({ client, server }) =>
     ports.map(({ protocol, from, to }) => {

@@ -10,7 +10,7 @@ import type { StoredFile, StoredInput } from './decision-store'
 import { parseAccessOf, parseDecisionsOf, storedInputOf } from './decision-store'
 import { accessPathOf, decisionsFile, decisionsPathOf, isMisnamedDecisionsFile, isReviewFile } from './decisions'
 import type { NamespaceInput } from './workspace'
-import { parseInput, rootOf } from './workspace'
+import { listInput, rootOf } from './workspace'
 
 type InputOf = (namespace: string, reading: Pick<NamespaceInput, 'rendering' | 'hasOthers'>) => NamespaceInput
 
@@ -95,10 +95,10 @@ export function placesOfDecisions(
   namespace: string,
   input: Omit<NamespaceInput, keyof StoredInput>,
 ): { readonly home: string; readonly fallbacks: readonly string[] } {
-  const { homes, manifests } = parseInput(namespace, input)
+  const { homes, policies } = listInput(namespace, input)
   // One policy in another directory moves the home, and the decisions stay with the others.
-  const folders = [...manifests.values()].flatMap((one) =>
-    namespaceOf(one) === namespace ? directoryOf(one.origin.file) : [],
+  const folders = policies.flatMap(({ object }) =>
+    namespaceOf(object) === namespace ? directoryOf(object.origin.file) : [],
   )
   const mostUsedFirst = [...groupBy(folders, (one) => one)].sort(([, a], [, b]) => b.length - a.length)
   return { home: homes.namespace.directory, fallbacks: mostUsedFirst.map(([one]) => one) }

@@ -5,8 +5,9 @@ import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import { type EditablePolicy, editablePoliciesIn } from '#policies/access/access-of'
+import type { DirectoryListing } from '#policies/files/list-plain-directory'
 import type { PolicyFiles } from '#policies/files/parse-policies'
-import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
+import { listPolicyFiles, type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
 import { withoutTrials } from '#policies/trial/list-trials'
 import { accessFormat } from './access-file'
@@ -71,6 +72,16 @@ export function parseInput(namespace: string, input: Omit<NamespaceInput, keyof 
     parsePolicyFiles(files, namespace, rootOf(input), rendering, hasOthers ? 'all' : 'own'),
   )
 }
+
+/** Like `parseInput`, for a caller that only needs to know where the policies are. */
+export function listInput(namespace: string, input: Omit<NamespaceInput, keyof StoredInput>): DirectoryListing {
+  const { files, rendering, hasOthers } = input
+  return getOrAdd(listingsByNamespace(files), namespace, () =>
+    listPolicyFiles(files, namespace, rootOf(input), rendering, hasOthers ? 'all' : 'own'),
+  )
+}
+
+const listingsByNamespace = memoize((_files: PolicyFiles) => new Map<string, DirectoryListing>())
 
 /** Returns the decisions files of all namespaces. */
 export const storeOf = memoize((workspace: Workspace): DecisionStore => joinStores([...workspace.values()]))

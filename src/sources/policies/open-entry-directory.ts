@@ -55,9 +55,11 @@ function namespacesIn({ repository, filesOf }: PolicyStore, only: string | undef
     (name) => name !== unplaced && !name.includes('${'),
   )
   const views = (rendered.length > 0 ? rendered : [only ?? 'default']).map(filesOf)
-  const plain = views.flatMap((view) =>
+  const listed = views.map((view) =>
     view.directory === undefined ? [] : plainPoliciesOf(view.files, rootOf(view), view.rendering),
   )
+  // The views of one plain directory have the same list.
+  const plain = [...new Set(listed)].flat()
   // A namespace that is deployed from elsewhere can have its decisions here.
   const decided = ownFilesOf(joinStores(views)).flatMap((file) => parseAccessOf(file).namespaces)
   return [...new Set([...rendered, ...plain.flatMap((policy) => namespaceOf(policy) ?? []), ...decided])].sort()

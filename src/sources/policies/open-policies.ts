@@ -1,6 +1,5 @@
 /** The policy files of a review: reads them, and writes their edits. */
 
-import { cacheRecent } from '#base/cache-recent'
 import { badArgument, Failure } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
@@ -48,7 +47,6 @@ import { proveEdits, refusal } from './prove-edits'
 import { findRemedies } from './remedies/find-remedies'
 import { renderNamespace } from './render-namespace'
 import { isFile, type Piece, type TraceOptions, tracePolicies } from './trace-policies'
-import { findUnrelated, noUnrelated, type UnrelatedDirectories } from './unrelated/find-unrelated'
 import { writeEdits } from './write-edits'
 
 /** The input of one namespace's review. `pathOf` turns a key of `files` into a path, and `pieces` is empty for a plain directory. */
@@ -67,8 +65,6 @@ export type OpenedNamespace = NamespaceInput & {
 
 export type PolicyStore = {
   readonly repository: GroupedRepository
-  /** Set if `allowedEnds` has left out some directories. */
-  readonly isPartial?: boolean
   /** The files as they were read. */
   readonly filesOf: (namespace: string) => OpenedNamespace
   /** The same for another of the deployments between which no evidence decides. */
@@ -99,8 +95,6 @@ export type OpenOptions = ReadOptions &
     readonly settled?: SettledUnits | undefined
     /** Also renders each chart with an open policy again, to find the value that turns that policy off. */
     readonly findsRemedies?: boolean
-    /** The namespaces of a new `allow` line. The store may then lack the directories that cannot matter for it. */
-    readonly allowedEnds?: readonly string[] | undefined
   }
 
 type OpenedRepository = {
@@ -112,7 +106,6 @@ type OpenedRepository = {
   /** Only a plain directory needs its files, and a repository can have some that fail here. */
   readonly plain: { readonly files: PolicyFiles; readonly hasExcluded: boolean } | Failure
   readonly decisions: DecisionsFinder
-  readonly unrelated: UnrelatedDirectories
   /** Throws if the directory is no longer as it was when it was opened. */
   readonly rejectChanges: (texts: ReadonlyMap<string, string>) => Promise<void>
 }
@@ -151,17 +144,13 @@ export async function openPolicies(
   const filesOf = (namespace: string): OpenedNamespace => viewOf(namespace, 0)
   const prepareWrite = async (edited: Edited): Promise<Record<'edits' | 'read', PolicyFiles>> => {
     const edits = await checkEdits(opened, edited, filesOf)
-    const { texts: unrelated } = opened.unrelated
-    // Another process can add a line that matters to a directory that was left out.
-    const unrelatedLines = [...unrelated].filter(([path]) => isReviewFile(path))
-    const read = new Map([...textsOf([...views.values()], opened.decisions), ...unrelatedLines])
+    const read = textsOf([...views.values()], opened.decisions)
     if (edits.size > 0) rejectChangedFiles(opened.repository.root, read, [...edits.keys()])
-    await opened.rejectChanges(new Map([...unrelated, ...read]))
+    await opened.rejectChanges(read)
     return { edits, read }
   }
   return {
     repository: opened.repository,
-    isPartial: opened.unrelated.directories.length > 0,
     filesOf,
     ambiguityOf,
     candidateOf: (namespace, candidate) => viewOf(namespace, ambiguityOf(namespace) ? candidate : 0),
@@ -191,7 +180,6 @@ async function readDirectory(given: string, all: OpenOptions, only: string | und
     rootName,
     settled,
     findsRemedies,
-    allowedEnds,
     ...wanted
   } = all
   const top = tree?.root ?? (givenRoot && resolve(givenRoot)) ?? (await findRoot(given))
@@ -220,18 +208,8 @@ async function readDirectory(given: string, all: OpenOptions, only: string | und
   const isRead = (path: string): boolean => mayRead(path) && !isSkipped(path)
   // The state comes before the first read, so that it shows every later change.
   const state = await readDirectoryState(directory, isRead)
-  const unrelated =
-    allowedEnds === undefined ? noUnrelated : await findUnrelated(root, directory, allowedEnds, readBytes)
-  const isUnrelatedDirectory = cacheRecent(16, (path: string) => unrelated.directories.includes(resolve(path)))
-  const isUnrelated = (path: string): boolean => isUnrelatedDirectory(dirname(path))
-  const isParsed = (path: string): boolean => !isUnrelated(path) && isRead(path)
-  const isLeftOut = (path: string): boolean => isUnrelated(path) || isSkipped(path)
-  const options = {
-    ...(isWithin(top, meantFor ?? top) && wanted),
-    ...reading,
-    without: without.concat(unrelated.directories.map((path) => relative(top, path))),
-  }
-  await rejectExcessiveFiles(directory, isParsed, readBytes)
+  const options = { ...(isWithin(top, meantFor ?? top) && wanted), ...reading, without }
+  await rejectExcessiveFiles(directory, isRead, readBytes)
   const rejectChanges: OpenedRepository['rejectChanges'] = async (texts) =>
     rejectChangedState(state, await readDirectoryState(directory, isRead), texts)
   const surroundings = { root, directory, marks, applied, isOwnCluster, base, snapshots, listedPaths: settings.paths }
@@ -242,17 +220,17 @@ async function readDirectory(given: string, all: OpenOptions, only: string | und
   const grouped = groupPieces(withoutPruned(traced, root, base), surroundings)
   const isBase = tree !== undefined && base === undefined
   const repository = findsRemedies && !isBase ? { ...grouped, remedies: await findRemedies(grouped, only) } : grouped
-  const plain = await readPolicyFiles(given, mayRead, isLeftOut, isBase, readBytes).then(
+  const plain = await readPolicyFiles(given, mayRead, isSkipped, isBase, readBytes).then(
     (files) => {
-      const kept = [...files].filter(([key]) => !isLeftOut(join(directory, key)))
+      const kept = [...files].filter(([key]) => !isSkipped(join(directory, key)))
       return { files: new Map(kept.filter(([key]) => key !== decisionsFile)), hasExcluded: kept.length < files.size }
     },
     (error: unknown) => (error instanceof Failure ? error : Promise.reject(error)),
   )
   if (!(plain instanceof Failure) && tree === undefined)
     rejectConflictedPolicies(given, plain.files, { repository, mayRead })
-  const decisions = await openDecisions(repository, boundary, isParsed)
-  return { given, repository, boundary, options, plain, decisions, unrelated, rejectChanges }
+  const decisions = await openDecisions(repository, boundary, isRead)
+  return { given, repository, boundary, options, plain, decisions, rejectChanges }
 }
 
 function readView(

@@ -1,5 +1,7 @@
 /** Indexes the objects that the kubernetes plugin answers from, like its informers. */
+
 import { addToGroup } from '#base/group-by'
+import { once } from '#base/memoize'
 import type { Cluster } from '#objects/model/cluster'
 import { type Endpoint, type EndpointSlice, serviceNameLabel } from '#objects/model/endpoint-slice'
 import type { Pod } from '#objects/model/pod'
@@ -59,14 +61,6 @@ export function indexZone({ cluster, slices }: Source, options: KubernetesOption
 /** CoreDNS checks only `ready`, which defaults to true. */
 export function isServed({ conditions }: Endpoint): boolean {
   return conditions.ready ?? true
-}
-
-function once<T>(make: () => T): () => T {
-  let created: { readonly value: T } | undefined
-  return () => {
-    created ??= { value: make() }
-    return created.value
-  }
 }
 
 type IsSelected = (meta: Service['meta']) => boolean

@@ -143,6 +143,12 @@ export function isStatedRow({ verb, fields }: Row): boolean {
   )
 }
 
+/** True for a line with which a review has allowed a connection, and that says nothing else. No other line depends on it. */
+export function isPlainRow({ verb, fields }: Row): boolean {
+  const isOfReview = fields.get('by') === 'bulk' || fields.get('by') === 'id'
+  return verb === 'allow' && isOfReview && [...fields.keys()].every((key) => ['by', 'date', 'reason'].includes(key))
+}
+
 export function printRow(row: Row): string {
   return printWithFields(
     `${row.verb} ${printRowSet(row)}`,

@@ -14,7 +14,7 @@ import { isConverted } from '#policies/store/workspace'
 /** Throws if the stored access has a wait or a denial whose decisions file is missing, as when a commit has left that out. */
 export function rejectLostDecisions(file: StoredFile, { waits, byId }: Decisions): void {
   if (file.text !== undefined) return
-  const { namespaces: stored, lines, context } = parseAccessOf(file)
+  const { namespaces: stored, decisiveLines, context } = parseAccessOf(file)
   const namespaces = stored.filter((namespace) => !context.namespaces.has(namespace))
   // The decisions of the client's namespace have the line.
   const isLost = (line: AccessLine): boolean =>
@@ -22,7 +22,7 @@ export function rejectLostDecisions(file: StoredFile, { waits, byId }: Decisions
     namespaces.includes(namespacesOfLine(line)[0] ?? '') &&
     !byId.has(line.id) &&
     !waits.some(({ id }) => id === (line.waitId ?? line.id))
-  const lost = lines.find(isLost)
+  const lost = decisiveLines.find(isLost)
   if (lost !== undefined)
     throw badRequest(
       `${file.path} is missing, although ${accessPathOf(file.path)} has "${lost.verb} ${lost.id}"; restore or commit it, or create it empty to drop those decisions`,

@@ -1,30 +1,18 @@
-/** `policy allow` leaves out the directories that cannot matter. Its result is that of reading them all. */
-import {
-  appendFileSync,
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+/** `policy allow` sees what the directories of other namespaces say about its connection. */
+import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, dirname, join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parsePattern } from '#policies/patterns/parse-pattern'
-import { podEndsOf } from '#policies/patterns/pattern'
 import { setLines } from '#policies/source/set-lines'
 import { closedCluster } from '#policies/store/closed-cluster'
 import { printDecision } from '#policies/store/decisions-text'
 import { openEntryDirectory } from '#sources/policies/open-entry-directory'
-import { findUnrelated } from '#sources/policies/unrelated/find-unrelated'
 import { runWords } from '../support/run-words'
 
-const top = mkdtempSync(join(tmpdir(), 'portolan-unrelated-'))
+const top = mkdtempSync(join(tmpdir(), 'portolan-other-'))
 const [closed, repository] = [join(top, 'closed'), join(top, 'repository')]
-const namespaces = ['far', 'pay', 'shop', ...Array.from({ length: 9 }, (_, at) => `team-${at}`)]
+const namespaces = ['far', 'pay', 'shop', ...Array.from({ length: 2 }, (_, at) => `team-${at}`)]
 
 function write(path: string, ...lines: string[]): void {
   mkdirSync(dirname(path), { recursive: true })
@@ -57,8 +45,6 @@ type Situation = {
   readonly connection?: readonly [string, string]
   readonly place?: string
   readonly code: number
-  /** Whether the command leaves out the directory `far`, or else any other. */
-  readonly leftOut: 'far' | 'others' | 'none'
 }
 
 const usual = ['shop/web', 'pay/api:8080'] as const
@@ -81,22 +67,6 @@ function prepare({ lines = {}, replace, place = 'policies' }: Partial<Situation>
   return directory
 }
 
-/** Any settings make the command read the whole directory, even if they change nothing. */
-async function allow(situation: Situation, hasSettings: boolean) {
-  const { connection = usual } = situation
-  const directory = prepare(situation)
-  if (hasSettings) write(join(repository, '.portolan.yaml'), 'exclude: []')
-  const ends = podEndsOf(parsePattern(connection.join(' -> '), '')).map(({ namespace }) => namespace)
-  const { directories } = await findUnrelated(repository, directory, ends, readFileSync)
-  const names = directories.map((path) => basename(path))
-  const { code, out, err } = await runWords(['policy', 'allow', ...connection, directory])
-  const files = readdirSync(repository, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name !== '.portolan.yaml' && statSync(join(repository, name)).isFile())
-    .map((name) => [name, readFileSync(join(repository, name), 'utf8')])
-  const leftOut = names.includes('far') ? 'far' : names.length > 0 ? 'others' : 'none'
-  return { code, out, err, files: Object.fromEntries(files), leftOut }
-}
-
 const [access, decisions] = ['far/portolan-access.txt', 'far/portolan-decisions.txt']
 const ofShop = 'shop/portolan-decisions.txt'
 const startAll = printDecision(closedCluster)
@@ -114,31 +84,28 @@ const policyOf = (namespace: string, name: string) => [
 const overlay = ['resources: [../../../policies/far/far.api-deployment.networkpolicy.yaml]']
 
 const situations: Readonly<Record<string, Situation>> = {
-  'a connection between namespaces': { code: 0, leftOut: 'far' },
-  'a connection inside a namespace': { connection: ['shop/web', 'shop/db:5432'], code: 0, leftOut: 'far' },
-  'a connection to the internet': { connection: ['shop/web', 'internet:443'], code: 0, leftOut: 'far' },
-  'a client without a directory': { connection: ['edge/app=proxy', 'pay/api:8080'], code: 0, leftOut: 'far' },
-  'the root of a repository': { place: '.', code: 0, leftOut: 'far' },
-  "Portolan's own directory": { place: 'portolan-policies', code: 0, leftOut: 'far' },
-  'a mistyped namespace': { connection: ['shop/web', 'team-1x/api:8080'], code: 2, leftOut: 'far' },
-  'a port that no line has': { connection: ['shop/web', 'pay/api:81'], code: 3, leftOut: 'far' },
-  'a guarantee that forbids it': { lines: atRoot('never shop/* -> pay/*'), code: 2, leftOut: 'far' },
-  'a guarantee in another directory': { lines: { [decisions]: ['never s*/* -> p*/*'] }, code: 2, leftOut: 'others' },
-  'a guarantee that another namespace carries': { lines: atRoot('never * -> far/db'), code: 0, leftOut: 'others' },
+  'a connection between namespaces': { code: 0 },
+  'a connection inside a namespace': { connection: ['shop/web', 'shop/db:5432'], code: 0 },
+  'a connection to the internet': { connection: ['shop/web', 'internet:443'], code: 0 },
+  'a client without a directory': { connection: ['edge/app=proxy', 'pay/api:8080'], code: 0 },
+  'the root of a repository': { place: '.', code: 0 },
+  "Portolan's own directory": { place: 'portolan-policies', code: 0 },
+  'a mistyped namespace': { connection: ['shop/web', 'team-1x/api:8080'], code: 2 },
+  'a port that no line has': { connection: ['shop/web', 'pay/api:81'], code: 3 },
+  'a guarantee that forbids it': { lines: atRoot('never shop/* -> pay/*'), code: 2 },
+  'a guarantee in another directory': { lines: { [decisions]: ['never s*/* -> p*/*'] }, code: 2 },
+  'a guarantee that another namespace carries': { lines: atRoot('never * -> far/db'), code: 0 },
   'an exception for a workload of another directory': {
     lines: atRoot('never */app=web -> pay/db', 'except far/web -> pay/db:5432 | from="*/app=web -> pay/db"'),
     code: 0,
-    leftOut: 'others',
   },
   'a denial in another directory': {
     lines: { [access]: ['deny shop/web -> pay/api:8080', ...ofEnds] },
     code: 2,
-    leftOut: 'others',
   },
   'a denial and a group inside another namespace': {
     lines: { [access]: ['deny far/web -> far/db:5432', 'group far/app=web'] },
     code: 0,
-    leftOut: 'far',
   },
   'the acceptances of another namespace': {
     lines: {
@@ -146,25 +113,21 @@ const situations: Readonly<Record<string, Situation>> = {
       [ofShop]: [startAll],
     },
     code: 0,
-    leftOut: 'far',
   },
   'an acceptance under an id that an end has too': {
     lines: { [decisions]: ['accept 0000aaaa a rule | digest=0123456789ab'], [ofShop]: ['accept 0000aaaa a rule'] },
     code: 0,
-    leftOut: 'others',
   },
   'an accepted open namespace': {
     lines: { [decisions]: ['accept 0000aaaa the namespace edge is open'], [ofShop]: [startAll] },
     code: 0,
-    leftOut: 'others',
   },
-  'a denial for every namespace': { lines: { [access]: ['deny */app=web -> far/db'] }, code: 0, leftOut: 'none' },
-  'a pattern for every namespace': { lines: { [access]: ['allow far/web -> */app=db:1'] }, code: 0, leftOut: 'others' },
+  'a denial for every namespace': { lines: { [access]: ['deny */app=web -> far/db'] }, code: 0 },
+  'a pattern for every namespace': { lines: { [access]: ['allow far/web -> */app=db:1'] }, code: 0 },
   'a workload that only another directory defines': {
     lines: { [access]: ['workload shop/job CronJob app=job'] },
     connection: ['shop/job', 'pay/api:8080'],
     code: 0,
-    leftOut: 'others',
   },
   'a workload that the root and another directory define': {
     lines: {
@@ -173,31 +136,27 @@ const situations: Readonly<Record<string, Situation>> = {
     },
     connection: ['shop/job', 'pay/api:8080'],
     code: 0,
-    leftOut: 'others',
   },
-  'a broken line in another directory': { lines: { [access]: ['allow far/web far/db'] }, code: 2, leftOut: 'none' },
-  'broken YAML in another directory': { lines: { [policy]: ['  - ['] }, code: 2, leftOut: 'none' },
-  'a merge conflict in another directory': { lines: { [policy]: ['<<<<<<< ours'] }, code: 2, leftOut: 'none' },
-  'an invalid port in another directory': { replace: [policy, 'port: 8080', 'port: 80800'], code: 2, leftOut: 'none' },
+  'a broken line in another directory': { lines: { [access]: ['allow far/web far/db'] }, code: 2 },
+  'broken YAML in another directory': { lines: { [policy]: ['  - ['] }, code: 2 },
+  'a merge conflict in another directory': { lines: { [policy]: ['<<<<<<< ours'] }, code: 2 },
+  'an invalid port in another directory': { replace: [policy, 'port: 8080', 'port: 80800'], code: 0 },
+  'an invalid port at an end': { replace: [policy.replaceAll('far', 'pay'), 'port: 8080', 'port: 80800'], code: 2 },
   'a policy that another directory has twice': {
     lines: { 'far/copy.yaml': policyOf('far', 'api-deployment') },
-    code: 2,
-    leftOut: 'none',
+    code: 0,
   },
   "a policy of an end in another's directory": {
     lines: { 'far/pay.yaml': policyOf('pay', 'own') },
     code: 0,
-    leftOut: 'none',
   },
   'the overlays of two clusters': {
     lines: { 'clusters/one/kustomization.yaml': overlay, 'clusters/two/kustomization.yaml': overlay },
     code: 2,
-    leftOut: 'none',
   },
   'a process that writes to another directory': {
     lines: { [`far/.policy.yaml.${process.ppid}.part`]: [''] },
     code: 2,
-    leftOut: 'far',
   },
 }
 
@@ -207,25 +166,38 @@ const concurrentChanges: Readonly<Record<string, AddedLines>> = {
   'a new policy': { 'far/pay.yaml': policyOf('pay', 'own') },
 }
 
-describe('policy allow has the result of the whole directory', () => {
-  test.for(Object.entries(situations))('for %s', async ([, situation]) => {
-    const [whole, narrow] = [await allow(situation, true), await allow(situation, false)]
-    expect(whole).toMatchObject({ code: situation.code, leftOut: 'none' })
-    expect(narrow).toEqual({ ...whole, leftOut: situation.leftOut })
+describe('policy allow', () => {
+  test.for(Object.entries(situations))('has the right status for %s', async ([, situation]) => {
+    const { code, out, err } = await runWords([
+      'policy',
+      'allow',
+      ...(situation.connection ?? usual),
+      prepare(situation),
+    ])
+    expect(code, out + err).toBe(situation.code)
   })
 
-  test.for(Object.entries(concurrentChanges))('for %s in another directory while it runs', async ([, lines]) => {
-    for (const allowedEnds of [undefined, ['shop', 'pay']]) {
-      const directory = prepare({})
-      const { store, namespaces: opened } = await openEntryDirectory(directory, { allowedEnds })
-      expect(opened.includes('far')).toBe(allowedEnds === undefined)
-      const { edited } = setLines(
-        new Map(opened.map((name) => [name, store.filesOf(name)])),
-        { verb: 'allow', pattern: parsePattern(usual.join(' -> '), '') },
-        { today: '2027-01-04', commandOf: () => '' },
-      )
-      append(directory, lines)
-      await expect(store.write(edited)).rejects.toThrow(/\/far\/.* during the review, so no file was written/)
-    }
+  test.for(Object.entries(concurrentChanges))('refuses %s in another directory while it runs', async ([, lines]) => {
+    const directory = prepare({})
+    const { store, namespaces: opened } = await openEntryDirectory(directory, {})
+    const { edited } = setLines(
+      new Map(opened.map((name) => [name, store.filesOf(name)])),
+      { verb: 'allow', pattern: parsePattern(usual.join(' -> '), '') },
+      { today: '2027-01-04', commandOf: () => '' },
+    )
+    append(directory, lines)
+    await expect(store.write(edited)).rejects.toThrow(/\/far\/.* during the review, so no file was written/)
   })
 })
+
+test.for(['compile', 'print'])(
+  'policy %s refuses the invalid policy that policy allow has not parsed',
+  async (command) => {
+    const { code, err } = await runWords([
+      'policy',
+      command,
+      prepare({ replace: [policy, 'port: 8080', 'port: 80800'] }),
+    ])
+    expect([code, err]).toEqual([2, expect.stringContaining(policy)])
+  },
+)
