@@ -1,9 +1,5 @@
 /** Parses one YAML document with the same rules as kubectl. */
-
 import { boolCoreTag, CORE_SCHEMA, defineScalarTag, intCoreTag, load, mergeTag, YAMLException } from 'js-yaml'
-import { cacheRecent } from '#base/cache-recent'
-import { recordOf } from '#base/json'
-import { parseSimpleYaml, type ResolveScalar } from './parse-simple-yaml'
 import type { YamlDocument } from './split-yaml'
 
 export type YamlProblem = {
@@ -98,20 +94,11 @@ function expandedSize(value: unknown, sizes: Map<unknown, number>): number {
 
 function loadDocument(document: YamlDocument): YamlValue | YamlProblem {
   try {
-    return { value: parseSimpleYaml(document.text, resolveScalar) ?? loadYaml(document.text) }
+    return { value: load(document.text, { schema, ...limits }) }
   } catch (error) {
     return loadWithDuplicates(document, error) ?? loadUnderIndented(document.text, error) ?? explain(document, error)
   }
 }
-
-export function loadYaml(text: string): unknown {
-  return load(text, { schema, ...limits })
-}
-
-export const resolveScalar: ResolveScalar = cacheRecent(
-  10_000,
-  (text: string) => recordOf(loadYaml(`key: ${text}`)).key,
-)
 
 /** Each duplicate costs one more parse of the document. */
 const maxDuplicates = 20
@@ -134,7 +121,7 @@ function loadWithDuplicates({ text, line }: YamlDocument, first: unknown): YamlV
     // js-yaml stops at the first duplicate, so that one is renamed to find the next.
     renamed = head + tail.replace(key, `${key}~${duplicates.length}`)
     try {
-      const both = loadYaml(renamed)
+      const both = load(renamed, { schema, ...limits })
       const lossy = duplicates.filter((one, index) => !repeatsValue(both, one.key, `${one.key}~${index + 1}`))
       return { value: load(text, { schema, ...limits, json: true }), duplicates: lossy }
     } catch (next) {
@@ -182,7 +169,7 @@ function loadUnderIndented(text: string, first: unknown): { readonly value: unkn
   )
   for (let tries = 0; tries < Math.min(maxReparses, 1 + maxReparsedCharacters / text.length); tries++) {
     try {
-      return { value: loadYaml(indented) }
+      return { value: load(indented, { schema, ...limits }) }
     } catch (error) {
       if (!isUnderIndented(error) || error.mark === undefined) return undefined
       const start = indented.lastIndexOf('\n', error.mark.position - 1) + 1
