@@ -17,6 +17,7 @@ import type { Io } from '../io'
 import { passesCheck } from './check-directory'
 import { leaveOutUnfinished, unfinishedIn } from './leave-out-unfinished'
 import { namesObjects } from './names-objects'
+import { tuneCompilerForRepository } from './tune-v8'
 
 export type DirectoryFlags = Omit<ContextFlags, 'namespace'> & { readonly namespace?: readonly string[] }
 
@@ -24,6 +25,7 @@ export async function openPrintedDirectory(io: Io, directory: string, flags: Dir
   const { namespace = [], charts, download, values, from } = flags
   const wanted = [...new Set(namespace)]
   const reading = { charts, download, values, snapshots: from }
+  tuneCompilerForRepository(directory)
   const entry = await openEntryDirectory(directory, reading, wanted.length === 1 ? wanted[0] : undefined)
   const { policies, leftOut } = printedPoliciesOf(entry, wanted)
   if (leftOut.length > 0)

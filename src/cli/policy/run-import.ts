@@ -33,6 +33,7 @@ import { withRepair } from './conflict-repair'
 import { knownObjectsAmong, readKnownObjects } from './read-known-objects'
 import type { LinesFlags } from './run-lines'
 import { exitCodeOfLines, settingOfDirectory, snapshotsAmong } from './run-lines'
+import { tuneCompilerForRepository } from './tune-v8'
 
 type ImportInput = {
   readonly store: PolicyStore
@@ -49,7 +50,10 @@ export function runImport(io: Io, directory: string, flags: LinesFlags): Promise
 }
 
 async function importDirectory(io: Io, directory: string, flags: LinesFlags): Promise<ExitCode> {
+  tuneCompilerForRepository(directory)
+  io.onStep?.('reading the policies')
   const { store, workspace, found, objects } = await readInput(io, directory, flags)
+  io.onStep?.('turning the policies into lines')
   const setting = settingOfDirectory(directory)
   const { report, edited } = importPolicies(workspace, found, { ...setting, objects })
   await store.write(edited)

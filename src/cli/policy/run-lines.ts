@@ -29,7 +29,6 @@ import { findManifests } from '#sources/policies/find-manifests'
 import { findOverlaidDirectory } from '#sources/policies/find-overlaid-directory'
 import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import type { OpenOptions, PolicyStore } from '#sources/policies/open-policies'
-import { findGitRoot } from '#sources/repository/boundary'
 import { dirname } from '#system/paths'
 import type { ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
@@ -39,7 +38,7 @@ import { withRepair } from './conflict-repair'
 import { commandOfAction } from './lines-command'
 import { namesObjects } from './names-objects'
 import type { ObjectPlaces } from './read-known-objects'
-import { tuneCompilerForDirectory } from './tune-v8'
+import { tuneCompilerForRepository } from './tune-v8'
 
 export type LinesFlags = ContextFlags & { readonly reason?: string; readonly output: string }
 
@@ -55,8 +54,7 @@ export async function runLines(
   // The command reads the manifests for the policies, for the objects, and for the proof of its edit.
   const parse = createPolicyParser(() => true)
   const reading = { charts, download, values, parse, snapshots: await snapshotsAmong(flags.from) }
-  // An overlay has few files itself, and the command reads the repository around it.
-  tuneCompilerForDirectory(findGitRoot(directory) ?? directory)
+  tuneCompilerForRepository(directory)
   const { today, commandOf, compileCommand } = settingOfDirectory(directory)
   const decide = async (): Promise<LinesOutcome & OpenedLines> => {
     io.onStep?.('reading the files')

@@ -4,6 +4,7 @@ import { readdirSync, statSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { undefinedOnError } from '#base/failure'
 import type { Cluster } from '#objects/model/cluster'
+import { findGitRoot } from '#sources/repository/boundary'
 import { join } from '#system/paths'
 import type { FlowSource } from '../input/broker-flows'
 
@@ -28,8 +29,13 @@ export function tuneCompilerFor({ pods }: Cluster): void {
 const minManifests = 300
 const maxListedDirectories = 200
 
-/** The same for a command that reads no pods. It stops counting early, because a repository can be huge. */
-export function tuneCompilerForDirectory(directory: string): void {
+/** The same for a command that reads no pods. An overlay has few files itself, so those of the repository around it count. */
+export function tuneCompilerForRepository(directory: string): void {
+  tuneCompilerForDirectory(findGitRoot(directory) ?? directory)
+}
+
+/** It stops counting early, because a repository can be huge. */
+function tuneCompilerForDirectory(directory: string): void {
   const queue = [directory]
   let manifests = 0
   for (const parent of queue) {

@@ -1,6 +1,7 @@
 /** Joins imported connections into few lines: their ports in a list, and their ends with `or`. */
 
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { AccessPort } from '#policies/access/access'
 import type { WrittenRule } from '#policies/reconcile/own-policies'
@@ -49,9 +50,11 @@ function rowPortsOf(list: readonly AccessPort[]): RowPorts {
   return { text: printRowPorts(list), list, pattern: undefined }
 }
 
+const textOfRow = memoize(printRow)
+
 /** Joins the rows that differ only in one part. */
 function joinAt(rows: readonly ImportedRow[], part: Part): readonly ImportedRow[] {
-  const sorted = rows.toSorted((a, b) => compareText(printRow(a), printRow(b)))
+  const sorted = rows.toSorted((a, b) => compareText(textOfRow(a), textOfRow(b)))
   return [...groupBy(sorted, (row) => keyWithout(row, part)).values()].flatMap((same) => {
     const joined: ImportedRow[] = []
     for (const row of same) {

@@ -141,6 +141,8 @@ function isGenerated(manifest: RawObject): boolean {
 }
 
 function commentsOf({ files, parsed }: PolicyFolder, manifest: RawObject): readonly PolicyComment[] {
+  // The parser that keeps comments is slow.
+  if (!files.get(manifest.origin.file)?.includes('#')) return []
   const place = findPolicyPlace(files, parsed, refOfManifest(manifest))
   if (place === undefined) return []
   const documents = splitDocuments(files.get(place.file) ?? '')
