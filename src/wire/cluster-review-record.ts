@@ -1,4 +1,4 @@
-/** The messages of the cluster's review in the browser. The client keeps the decisions, and sends all of them each time. */
+/** The messages of the cluster's review in the browser. Each request for a screen has all decisions. */
 import Type, { type Static } from 'typebox'
 import { policyFilePath, policyFiles, reviewExposure } from './review-record'
 import { enumSchema, nullableText } from './schema-parts'
@@ -17,7 +17,7 @@ const Decision = Type.Object(
       minLength: 1,
       maxLength: 2000,
       description:
-        'The id of an item, usual, or a pattern. With line: before the pattern, allow and deny act as policy allow and policy block.',
+        'The id of an item, usual, or a pattern. With line: before the pattern, allow, deny and remove act as policy allow, block and remove.',
     }),
     reason: Type.Optional(Type.String({ minLength: 1, maxLength: 500 })),
     except: Type.Optional(
@@ -43,26 +43,35 @@ const Decision = Type.Object(
   { additionalProperties: false },
 )
 
+const scopeFields = {
+  start: Type.Optional(
+    Type.Array(Type.String({ maxLength: 253 }), { maxItems: 5000, description: 'The namespaces to close, or all' }),
+  ),
+  direction: Type.Optional(direction),
+}
+
 export const ClusterReviewRequest = Type.Object(
   {
     rounds: Type.Array(Type.Array(Decision, { minItems: 1, maxItems: 10_000 }), {
       maxItems: 100,
       description: 'Each round is proven as one batch, after the rounds before it',
     }),
-    start: Type.Optional(
-      Type.Array(Type.String({ maxLength: 253 }), { maxItems: 5000, description: 'The namespaces to close, or all' }),
-    ),
-    direction: Type.Optional(direction),
+    ...scopeFields,
     directory: Type.Optional(policyFilePath),
     files: Type.Optional(policyFiles),
     listsUsual: Type.Optional(Type.Boolean({ description: 'Adds a question for each usual connection' })),
     omitsPullRequest: Type.Optional(Type.Boolean({ description: 'Leaves pullRequest empty, which saves time' })),
+    generation: Type.Optional(
+      Type.Integer({
+        description: 'For a write: that of the files which the user has seen. Other files are not written.',
+      }),
+    ),
     isFresh: Type.Optional(Type.Boolean({ description: 'Reads the record again, and a checkout too' })),
   },
   { additionalProperties: false, description: 'A server with a checkout ignores directory and files' },
 )
 
-const action = enumSchema(['allow', 'block', 'remove'], 'What to do with the connection')
+const action = enumSchema(['allow', 'block', 'remove', 'unblock'], 'What to do with the connection')
 
 const connectionFields = {
   client: Type.String(),
@@ -70,21 +79,38 @@ const connectionFields = {
   ports: Type.String({ description: 'As in a pattern. Empty for every port.' }),
 }
 
+const wordedFields = {
+  ...Decision.properties,
+  title: Type.String(),
+  text: Type.String(),
+  step: Type.Optional(Type.String()),
+  change: Type.Optional(Type.Object({ ...connectionFields, action })),
+  isException: Type.Optional(Type.Boolean()),
+}
+
 const savedAnswers = Type.Array(
   Type.Object({
-    ...Decision.properties,
+    ...wordedFields,
     round: Type.Integer({ minimum: 0 }),
-    title: Type.String(),
-    text: Type.String(),
-    step: Type.Optional(Type.String()),
-    change: Type.Optional(Type.Object({ ...connectionFields, action })),
     savedAt: Type.Optional(nullableText('Null if the time is unknown')),
     scope: Type.Optional(Type.String()),
   }),
 )
 
-export const AnswerChanges = Type.Object(
-  { added: savedAnswers, removed: savedAnswers },
+export const SavedAnswerList = Type.Object({ answers: savedAnswers }, { additionalProperties: false })
+
+export const ChangedSession = Type.Object(
+  {
+    revision: Type.String({ description: 'That of the session which the page has changed' }),
+    ...scopeFields,
+    decisions: savedAnswers,
+    checkedRounds: Type.Integer({ minimum: 0 }),
+    skipped: texts,
+    refused: Type.Array(Type.Object({ decision: Type.Object(wordedFields), message: Type.String() })),
+    unfit: Type.Array(Type.String(), { description: 'The keys of the unfit answers that stay saved' }),
+    listsUsual: Type.Optional(Type.Boolean()),
+    keepsWritten: Type.Boolean({ description: 'False once the last write is no longer the latest step' }),
+  },
   { additionalProperties: false },
 )
 
@@ -196,6 +222,9 @@ const Card = Type.Object({
     }),
     Type.Null(),
   ]),
+  exceptions: Type.Array(Type.Object({ guarantee: Type.String(), connection: Type.Object(connectionFields) }), {
+    description: 'Its connections that can be allowed only as exceptions to a guarantee',
+  }),
   calendar: dates,
   days: dates,
   client: Type.Union([Type.Object({ workload: Type.String(), releases: dates }), Type.Null()]),
@@ -330,7 +359,7 @@ const accessRow = Type.Object({
   ),
   connection: Type.Union([Type.Object(connectionFields), Type.Null()]),
   ids: Type.Array(Type.String(), { description: 'The recorded or declared connections that make it up' }),
-  actions: Type.Array(Type.String(), { description: 'allow, block or remove' }),
+  actions: Type.Array(Type.String(), { description: 'allow, block, remove or unblock' }),
 })
 
 const accessSide = Type.Object({
@@ -368,12 +397,16 @@ export const changeParameters = {
 export const ChangePreviewRecord = Type.Object({
   traffic: Type.Array(Type.String(), { description: 'Whether recorded traffic has used the connection' }),
   refusal: nullableText('Why the change cannot be made'),
+  wider: Type.Union([Type.Object(connectionFields), Type.Null()], {
+    description: 'The connection of a wider line, which can be removed instead',
+  }),
   others: Type.Array(Type.String(), { description: 'The other connections that gain or lose access' }),
   warnings: texts,
 })
 
 export const WrittenFiles = Type.Object({ written: texts })
 
+export type ChangedSession = Static<typeof ChangedSession>
 export type ClusterReviewRequest = Static<typeof ClusterReviewRequest>
 export type ReviewFilesRecord = Static<typeof ReviewFilesRecord>
 export type WrittenFiles = Static<typeof WrittenFiles>

@@ -1,9 +1,30 @@
 /** Steps of the review in the browser. */
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import type { Page } from 'playwright-core'
-import { expect } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { runWords } from '../support/run-words'
+import { textOf } from './steps'
 
+/** The scope and the input of the README's example. */
+export const shop = ['-n', 'shop', '--flows', 'samples/review/flows.jsonl', '--from', 'samples/review/cluster.yaml']
+
+/** Runs `policy review --web` until the test ends. */
+export async function serveReview(words: readonly string[], stdin?: Buffer) {
+  const child = spawn(process.execPath, ['bin/portolan.js', 'policy', 'review', '--web', ...words])
+  const closed = once(child, 'close')
+  const stop = async () => {
+    child.kill('SIGINT')
+    expect((await closed)[0]).toBe(0)
+  }
+  onTestFinished(stop)
+  if (stdin !== undefined) child.stdin.end(stdin)
+  const [line] = await Promise.race([once(child.stdout, 'data'), closed])
+  const url = new URL(/http:\S+/.exec(String(line))?.[0] ?? '')
+  return { url, review: `${url.origin}/review${url.hash}`, token: url.hash.replace('#token=', ''), stop }
+}
+
+export const progress = (page: Page) => textOf(page.locator('.inbox-bar [role=status]'))
 export const item = (page: Page) => page.getByRole('article', { name: 'Question' })
 export const answer = (page: Page, label: RegExp) => item(page).locator('.choice', { hasText: label })
 export const rows = (page: Page) => item(page).locator('tbody tr:not(.row-details, .client-heading)')

@@ -1,6 +1,5 @@
 /** `policy review --web` in Chromium, for a small untidy company with five intrusions. */
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
@@ -13,7 +12,7 @@ import { object, regularCalls, stock, till } from '../support/cilium-shop'
 import { readTree } from '../support/read-tree'
 import { runWords } from '../support/run-words'
 import { expandLines } from '../support/stored-lines'
-import { answer, answerAll, item, rows, runCommands, summary } from './review-steps'
+import { answer, answerAll, item, progress, rows, runCommands, serveReview, shop, summary } from './review-steps'
 import { company, intruders, thiefNamespace as own, theft } from './small-company'
 import { allViolations, button, link, test, textOf, withBrowser } from './steps'
 
@@ -29,26 +28,15 @@ afterAll(() => {
   rmSync(root, { recursive: true })
 })
 
-async function serve(directory: string, ...words: string[]) {
+function serve(directory: string, ...words: string[]) {
   const isPiped = !words.includes('--flows')
   const input = [...(words.includes('--from') ? [] : ['--from', objects]), ...(isPiped ? ['--flows', '-'] : [])]
-  const child = spawn(process.execPath, ['bin/portolan.js', 'policy', 'review', directory, '--web', ...input, ...words])
-  const closed = once(child, 'close')
-  const stop = async () => {
-    child.kill('SIGINT')
-    expect((await closed)[0]).toBe(0)
-  }
-  onTestFinished(stop)
-  if (isPiped) child.stdin.end(readFileSync(flows))
-  const [line] = await Promise.race([once(child.stdout, 'data'), closed])
-  const url = new URL(/http:\S+/.exec(String(line))?.[0] ?? '')
-  return { url, review: `${url.origin}/review${url.hash}`, token: url.hash.replace('#token=', ''), stop }
+  return serveReview([directory, ...input, ...words], isPiped ? readFileSync(flows) : undefined)
 }
 
 const reviewWords = (directory: string) => ['policy', 'review', directory, '--from', objects, '--flows', flows]
 const list = (page: Page) => page.getByRole('navigation', { name: 'Questions' })
 const newDirectory = () => join(mkdtempSync(join(root, 'case-')), 'policies')
-const progress = (page: Page) => textOf(page.locator('.inbox-bar [role=status]'))
 
 async function pullRequestText(page: Page) {
   await button(page, 'Pull request text').press('Enter')
@@ -216,7 +204,7 @@ test('answers belong to the directory, and pass between the browser and the term
   const directory = newDirectory()
   const first = await serve(directory, '-n', own)
   const before = (await open(first.review)).page
-  await Promise.all([before.waitForResponse(/answers\/change$/), answer(before, /^Block/).click()])
+  await Promise.all([before.waitForResponse(/session\/change$/), answer(before, /^Block/).click()])
   await first.stop()
 
   // The terminal continues, takes one proposal, and is then cut off.
@@ -232,20 +220,23 @@ test('answers belong to the directory, and pass between the browser and the term
   const { page } = await open(second.review)
   await button(page, 'Continue').click()
   await progress(page).toMatch(/^2 answered/)
-  const other = (await open(second.review)).page
+  await second.stop()
+
+  const third = await serve(directory, '-n', own)
+  const [other, waiting] = [(await open(third.review)).page, (await open(third.review)).page]
   await button(other, 'Discard them').click()
+  await button(other, 'Yes').click()
   await progress(other).toMatch(/^0 answered/)
-  await progress((await open(second.review)).page).toMatch(/^0 answered/)
+  await progress(waiting).toMatch(/^0 answered/)
 })
 
-const shop = ['-n', 'shop', '--flows', 'samples/review/flows.jsonl', '--from', 'samples/review/cluster.yaml']
 const savedAnswers = (page: Page) => page.getByRole('region', { name: 'Saved answers' })
 
 test('saved answers are listed with their date, and each one that the files contradict is asked again', async () => {
   const directory = newDirectory()
   const first = await serve(directory, ...shop)
   const before = (await open(first.review)).page
-  await Promise.all([before.waitForResponse(/answers\/change$/), answer(before, /^Block/).click()])
+  await Promise.all([before.waitForResponse(/session\/change$/), answer(before, /^Block/).click()])
   await first.stop()
   const pulled = ['--allow', 'febf6d34', '--ask', '548c4bc7', '--allow', 'usual']
   await runWords(['policy', 'review', directory, ...shop, ...pulled])
@@ -311,21 +302,22 @@ test('files that cannot be written are not READY until that is repaired', async 
   await textOf(summary(page)).toMatch(/^READY/)
 })
 
-test('an answer that cannot be saved is reported, and is saved with the next one', async () => {
+test('an answer that cannot be saved is reported, and is saved once that is possible', async () => {
   const state = newDirectory()
   writeFileSync(state, '')
   vi.stubEnv('XDG_STATE_HOME', state)
-  const { review } = await serve(newDirectory(), '-n', own)
-  vi.stubEnv('XDG_STATE_HOME', join(root, 'state'))
+  const directory = newDirectory()
+  const { review, stop } = await serve(directory, '-n', own)
+  const restart = () => stop().then(() => serve(directory, '-n', own))
+  onTestFinished(() => void vi.stubEnv('XDG_STATE_HOME', join(root, 'state')))
   const { page } = await open(review)
   await answer(page, /proposed/).click()
-  await textOf(page.locator('.notice.bad')).toMatch(/only in this tab.*cannot be written/)
+  await textOf(page.locator('.notice.bad')).toMatch(/are not saved.*cannot be written/)
   rmSync(state)
-  await page.keyboard.press('t')
   await page.locator('.notice.bad').waitFor({ state: 'detached' })
-  const other = (await open(review)).page
+  const other = (await open((await restart()).review)).page
   await button(other, 'Continue').click()
-  await progress(other).toMatch(/^2 answered/)
+  await progress(other).toMatch(/^1 answered/)
 })
 
 test('the files are written although the record is gone, and their answers are not offered again', async () => {
@@ -418,13 +410,19 @@ test('a file that has changed on disk is not overwritten, and the decisions are 
   const { page } = await open((await serve(directory, '-n', own)).url.href)
   await link(page, 'Review').click()
   await answerAll(page)
-  writeFileSync(decisions, '# second\n')
+  // The file changes after the page has last looked at the disk.
+  await page.route(
+    /\/write$/,
+    (route) => {
+      writeFileSync(decisions, '# second\n')
+      return route.continue()
+    },
+    { times: 1 },
+  )
   await button(page, 'Write files').click()
   const refusal = summary(page).locator('.notice.bad')
-  await textOf(refusal).toContain('portolan-decisions.txt changed during the review, so no file was written')
+  await textOf(refusal).toContain('The files on disk have changed, so nothing was written')
   expect(readTree(directory)).toEqual({ 'portolan-decisions.txt': '# second\n' })
-  await button(refusal, 'Read again').click()
-  await refusal.waitFor({ state: 'detached' })
   await button(page, 'Write files').click()
   await textOf(summary(page)).toMatch(/^READY.*Wrote/s)
   expect(readFileSync(decisions, 'utf8')).toMatch(/^# second\n.*^accept /ms)

@@ -113,7 +113,7 @@ describeLab('portolan record in a cluster that is already running', () => {
     try {
       const { page } = await visit(browser, `${url}/map#token=${token}`)
       await link(page, 'Review').click()
-      const saved = page.waitForResponse(/answers\/change/)
+      const saved = page.waitForResponse(/session\/change/)
       await answer(page, /Allow/).first().click()
       expect((await saved).status()).toBe(200)
     } finally {

@@ -113,7 +113,7 @@ export function openInbox(sources: InboxSources): Inbox {
     preview(session, question) {
       const before = requireProof({ ...session, rounds: session.rounds.slice(0, -1) })
       const after = prove(session)
-      return previewChange(before.review, 'message' in after ? after.message : after.reviews[0], question)
+      return previewChange(before.review, 'message' in after ? after : after.reviews[0], question)
     },
     review: (session) => requireProof(session).review,
     changedPaths: (session) => describe(requireProof(session)).changes.map(({ path }) => path),

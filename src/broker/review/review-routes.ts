@@ -23,8 +23,12 @@ import type { ReviewDesk } from './review-desk'
 const path = '/api/v1/cluster-review'
 const maxBodyBytes = 8 * 1024 * 1024
 
+export function reviewBodyLimit(app: App): number {
+  return Math.min(maxBodyBytes, app.initialConfig.bodyLimit ?? maxBodyBytes)
+}
+
 export function addClusterReviewRoutes(app: App, desk: ReviewDesk, clock: Clock = systemClock): void {
-  const bodyLimit = Math.min(maxBodyBytes, app.initialConfig.bodyLimit ?? maxBodyBytes)
+  const bodyLimit = reviewBodyLimit(app)
   const options = { config: readAccessConfig, bodyLimit }
   const common = { tags: ['ui'], body: ClusterReviewRequest }
   const problems = { 400: Problem, 404: Problem }

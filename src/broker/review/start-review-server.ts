@@ -11,14 +11,14 @@ import type { Logger } from '../log'
 import { readAccessConfig } from '../routes/v1-parameters'
 import { readSettings } from '../settings'
 import { addPageRoutes } from '../ui/page-routes'
-import type { AnswerKeeper } from './answer-keeper'
-import { addAnswerRoutes } from './answer-routes'
 import type { ReviewDesk } from './review-desk'
 import { addClusterReviewRoutes } from './review-routes'
+import type { SessionKeeper } from './session-keeper'
+import { addResumeRoutes, addSessionRoutes } from './session-routes'
 
 type ReviewServerOptions = {
   readonly desk: ReviewDesk
-  readonly answers: AnswerKeeper
+  readonly keeper: SessionKeeper
   /** Returns the map of all flows that the review has read. */
   readonly readMap: () => Promise<NetworkMap>
   readonly server: ServerRecord
@@ -35,7 +35,7 @@ const requestTimeoutSeconds = 900
 /** Starts the server of `--web`. `url` has its token. */
 export async function startReviewServer({
   desk,
-  answers,
+  keeper,
   readMap,
   server,
   log,
@@ -56,7 +56,8 @@ export async function startReviewServer({
       () => readMap() as Promise<never>,
     )
     addClusterReviewRoutes(routes, desk)
-    addAnswerRoutes(routes, answers)
+    addSessionRoutes(routes, keeper, 'admin')
+    addResumeRoutes(routes, keeper)
   })
   const port = await listenWithFallbackPort(usualPort, (chosen) => openPort(app, { address, port: chosen }))
   return { url: `http://${address}:${port}/#token=${token}`, stop: () => closeServer(app) }

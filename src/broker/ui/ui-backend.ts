@@ -29,7 +29,7 @@ export type UiDependencies = {
   /** The policy files with which the review of the demo or of a recording starts. */
   readonly defaultUpload?: Upload | undefined
   /** Set for `portolan record`, whose review in the terminal resumes the answers that the browser has given. */
-  readonly answers?: Pick<AnswerStore, 'change'> | undefined
+  readonly answers?: AnswerStore | undefined
   /** The broker's worker. Without one, tasks run in this thread. */
   readonly analysis?: Analysis | undefined
   /** Only a broker with cluster objects has this. */

@@ -4,9 +4,9 @@ import { badArgument, Failure } from '#base/failure'
 import { memoize } from '#base/memoize'
 import { pluralize } from '#base/text'
 import { openLog } from '#broker/log'
-import { type AnswerKeeper, createAnswerKeeper } from '#broker/review/answer-keeper'
 import { type Inbox, openInbox } from '#broker/review/open-inbox'
 import type { ReviewDesk } from '#broker/review/review-desk'
+import { createSessionKeeper, type FollowedFiles, type SessionKeeper } from '#broker/review/session-keeper'
 import { startReviewServer } from '#broker/review/start-review-server'
 import type { ClusterNeeds } from '#policies/needs/need'
 import type { ClusterReview } from '#policies/review/review-cluster'
@@ -44,6 +44,21 @@ export async function reviewInBrowser(
   flags: ReviewFlags,
   command: string,
 ): Promise<ExitCode> {
+  const server = await serveReview(io, directory, flags, command)
+  const interrupted = waitForInterrupt()
+  io.out(`Review ${directory} in your browser: ${server.url}\n`)
+  io.out('No file changes until you choose Write files. Press Ctrl-C to stop.\n')
+  await interrupted
+  await server.stop()
+  return 0
+}
+
+export async function serveReview(
+  io: Io,
+  directory: string,
+  flags: ReviewFlags,
+  command: string,
+): ReturnType<typeof startReviewServer> {
   const replaying = { ...io, stdin: replayable(io.stdin) }
   const open = (): Promise<OpenedInbox> => openCheckout(replaying, directory, flags, command)
   const saved = openAnswerStore(directory, flags)
@@ -51,10 +66,10 @@ export async function reviewInBrowser(
   saved.read()
   const first = await open()
   const checkout = keepCheckout(open, first)
-  const answers = createAnswerKeeper(saved, async () => (await checkout.read({})).inbox)
-  const server = await startReviewServer({
-    desk: openDesk(io, checkout, answers),
-    answers,
+  const keeper = createSessionKeeper(saved, checkout)
+  return startReviewServer({
+    desk: openDesk(io, checkout, keeper),
+    keeper,
     readMap: async () => describeMap(await checkout.read({})),
     server: {
       version,
@@ -68,12 +83,6 @@ export async function reviewInBrowser(
     },
     log: openLog(io.err, 'error'),
   })
-  const interrupted = waitForInterrupt()
-  io.out(`Review ${directory} in your browser: ${server.url}\n`)
-  io.out('No file changes until you choose Write files. Press Ctrl-C to stop.\n')
-  await interrupted
-  await server.stop()
-  return 0
 }
 
 async function openCheckout(io: Io, directory: string, flags: ReviewFlags, command: string): Promise<OpenedInbox> {
@@ -112,7 +121,7 @@ function createWriteCheck(store: PolicyStore): OpenedInbox['findWriteProblem'] {
   })
 }
 
-type Checkout = {
+type Checkout = FollowedFiles & {
   readonly read: (request: Pick<ClusterReviewRequest, 'isFresh'>) => Promise<OpenedInbox>
   /** Makes the next request review what is on disk then. */
   readonly forgetFiles: () => void
@@ -125,27 +134,39 @@ type Checkout = {
 function keepCheckout(open: () => Promise<OpenedInbox>, first: OpenedInbox): Checkout {
   let { reopen } = first
   let latest: Promise<OpenedInbox> | undefined = Promise.resolve(first)
+  let generation = 0
+  const read: Checkout['read'] = async ({ isFresh }) => {
+    if (isFresh) generation++
+    const opening = isFresh ? open() : (latest ?? reopen())
+    latest = opening
+    try {
+      const opened = await opening
+      reopen = opened.reopen
+      return opened
+    } catch (error) {
+      if (latest === opening) latest = undefined
+      // The user can repair any input, so the page gets the message.
+      throw error instanceof Failure ? badArgument(error.message) : error
+    }
+  }
+  const forgetFiles = (): void => {
+    latest = undefined
+    generation++
+  }
   return {
-    async read({ isFresh }) {
-      const opening = isFresh ? open() : (latest ?? reopen())
-      latest = opening
-      try {
-        const opened = await opening
-        reopen = opened.reopen
-        return opened
-      } catch (error) {
-        if (latest === opening) latest = undefined
-        // The user can repair any input, so the page gets the message.
-        throw error instanceof Failure ? badArgument(error.message) : error
-      }
-    },
-    forgetFiles() {
-      latest = undefined
+    read,
+    forgetFiles,
+    readInbox: async () => (await read({})).inbox,
+    generation: () => generation,
+    async follow() {
+      const compared = latest
+      const opened = await compared?.catch(() => undefined)
+      if ((await opened?.store.isOutdated()) && latest === compared) forgetFiles()
     },
   }
 }
 
-function openDesk(io: Io, { read, forgetFiles }: Checkout, answers: AnswerKeeper): ReviewDesk {
+function openDesk(io: Io, { read, forgetFiles, follow, generation }: Checkout, keeper: SessionKeeper): ReviewDesk {
   return {
     async screen(request) {
       const { inbox, readAt, findWriteProblem } = await read(request)
@@ -164,11 +185,15 @@ function openDesk(io: Io, { read, forgetFiles }: Checkout, answers: AnswerKeeper
     access: async (request, question) => (await read(request)).inbox.access(request, question),
     preview: async (request, question) => (await read(request)).inbox.preview(request, question),
     async write(request) {
+      await follow()
+      if ((request.generation ?? generation()) !== generation())
+        throw badArgument('The files on disk have changed, so nothing was written. Check the new summary')
       const { inbox, store } = await read(request)
+      const { commands } = inbox.files({ ...request, omitsPullRequest: true })
       const written = inbox.changedPaths(request)
       await store.write(inbox.review(request))
       forgetFiles()
-      answers.settle(request.rounds.flat())
+      keeper.settle(request.rounds.flat(), written, commands)
       io.out(`Wrote ${pluralize(written.length, 'file')}.\n`)
       return written
     },

@@ -30,7 +30,11 @@ export type Choices = Readonly<Partial<Record<AnswerVerb, readonly string[] | un
   readonly except?: Readonly<Record<string, readonly string[]>> | undefined
   /** The connections to allow or block as `policy allow` and `policy block` do, before the other choices. */
   readonly lines?:
-    | readonly { readonly verb: 'allow' | 'deny'; readonly pattern: Pattern; readonly reason?: string | undefined }[]
+    | readonly {
+        readonly verb: 'allow' | 'deny' | 'remove'
+        readonly pattern: Pattern
+        readonly reason?: string | undefined
+      }[]
     | undefined
   /** Those patterns of `deny` that also get cluster-wide deny policies. */
   readonly enforce?: readonly string[] | undefined

@@ -15,9 +15,11 @@ import { isExactPattern, printPattern } from '#policies/patterns/pattern'
 import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisions } from '#policies/reconcile/edit-workspace'
 import { printRemoval } from '#policies/store/decisions-text'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { Workspace } from '#policies/store/workspace'
 import type { Choices } from './choose-items'
 import { reasonsOf } from './choose-items'
+import { linesOfPattern } from './decide-patterns'
 
 /** `given` has the files before the command, and `after` those with its decisions. */
 export function rememberRemovals(
@@ -31,7 +33,7 @@ export function rememberRemovals(
   const removed = remove.map((word) => ({ word, pattern: patternOfWord(given, word) }))
   const today = printDay(presentTimeOf(after))
   const needs = remove.length === 0 ? [] : [...after.clusterNeeds.all.values()]
-  const lines = needs.flatMap((need): readonly DecisionLine[] => {
+  const lines = needs.flatMap((need): readonly (DecisionLine & { readonly word: string })[] => {
     const old = given.clusterNeeds.all.get(need.key)
     if (
       old === undefined ||
@@ -46,16 +48,32 @@ export function rememberRemovals(
     )
     if (cause === undefined) return []
     const line = printRemoval({ id: idOfNeed(need), title: needTitle(need) }, today, reasons.get(cause.word))
-    return namespacesOf(need).flatMap((namespace) => (isHeld(after, namespace) ? { namespace, line } : []))
+    return namespacesOf(need).flatMap((namespace) =>
+      isHeld(after, namespace) ? { namespace, line, word: cause.word } : [],
+    )
   })
-  return editDecisions(workspace, lines)
+  // A stated connection may have no traffic, and the reason for its removal still needs a line.
+  const ofReasons = remove.flatMap((word) => {
+    const [stated, reason] = [storedPatternOf(given, word), reasons.get(word)]
+    if (stated?.verb !== 'allow' || reason === undefined || lines.some((one) => one.word === word)) return []
+    const line = printRemoval({ id: stated.id, title: stated.text.replace(' -> ', ' → ') }, today, reason)
+    return linesOfPattern(after, stated).map((place) => ({ ...place, line }))
+  })
+  return editDecisions(workspace, [...lines, ...ofReasons])
 }
 
 /** Whoever removes a wide stated pattern has not decided each of its connections, and can take them in bulk. */
-function patternOfWord({ decisions }: ClusterAssessment, word: string): Pattern | undefined {
-  const typed = looksLikePattern(word) ? undefinedOnError(() => parsePattern(word, '')) : undefined
-  const stored = decisions.patterns.find(
-    ({ id, text }) => id === word || (typed !== undefined && text === printPattern(typed)),
-  )
-  return stored?.verb === 'allow' ? (isExactPattern(stored.pattern) ? stored.pattern : undefined) : typed
+function patternOfWord(assessment: ClusterAssessment, word: string): Pattern | undefined {
+  const stored = storedPatternOf(assessment, word)
+  if (stored?.verb !== 'allow') return typedPatternOf(word)
+  return isExactPattern(stored.pattern) ? stored.pattern : undefined
+}
+
+function storedPatternOf({ decisions }: ClusterAssessment, word: string): StatedPattern | undefined {
+  const typed = typedPatternOf(word)
+  return decisions.patterns.find(({ id, text }) => id === word || (typed !== undefined && text === printPattern(typed)))
+}
+
+function typedPatternOf(word: string): Pattern | undefined {
+  return looksLikePattern(word) ? undefinedOnError(() => parsePattern(word, '')) : undefined
 }

@@ -2,7 +2,7 @@
 
 import { didYouMean } from '#base/closest-name'
 import { printRef } from '#base/finding'
-import { refuseFlag } from '#diagnosis/context/query-error'
+import { FlagError, refuseFlag } from '#diagnosis/context/query-error'
 import { type Access, type AccessEnd, accessIn } from '#policies/access/access'
 import { accessOf, type RuleAccess } from '#policies/access/access-of'
 import { printAccess } from '#policies/access/access-text'
@@ -36,6 +36,17 @@ import { followAcceptances } from './follow-acceptances'
 import { editsOfLinesInside, editsOfRules } from './rule-edits'
 import { rulesWithoutLine } from './stored-lines'
 import { writeEdits } from './write-edits'
+
+/** The refusal of a removal that only the removal of a wider stated pattern can make. */
+export class WiderPatternError extends FlagError {
+  readonly wider: Pattern
+
+  constructor(flag: string, { text, pattern }: StatedPattern, relation: string) {
+    const problem = `no file was changed, because the pattern '${text}' ${relation}; remove that pattern instead`
+    super(`${flag}: ${problem}`, problem)
+    this.wider = pattern
+  }
+}
 
 /**
  * Returns the files without the rules that allow the pattern. If the rule at one end also serves other connections, it
@@ -74,6 +85,7 @@ export function removePatternAccess(
   const edited = followAcceptances(before, narrowed, assess)
   const after = assess(edited.workspace, before.judged)
   const indirect = findIndirectChange(before, after, edited.paths.keys())
+  if (!indirect) rejectWiderPattern(flag, before, after, pattern)
   const problem = indirect ? `deleting its rules would ${indirect}` : problemOfRemoval(before, after, pattern)
   if (problem !== undefined) throw refuseFlag(flag, `no file was changed, because ${problem}`)
   return edited
@@ -109,17 +121,20 @@ function accessToWithdraw(assessment: ClusterAssessment, pattern: Pattern): read
   return [...accessOfPattern(assessment, pattern), ...narrowed].flatMap(accessIn)
 }
 
-function problemOfRemoval(before: ClusterAssessment, after: ClusterAssessment, pattern: Pattern): string | undefined {
-  const stated = patternsWith(before, 'allow').find(
+function rejectWiderPattern(flag: string, before: ClusterAssessment, after: ClusterAssessment, pattern: Pattern): void {
+  const allowed = patternsWith(before, 'allow')
+  const cut = allowed.find(
     (one) => cutsOfPattern(after, one.pattern).length > cutsOfPattern(before, one.pattern).length,
   )
-  if (stated !== undefined) return `the pattern '${stated.text}' needs the same rules; remove that pattern instead`
+  if (cut !== undefined) throw new WiderPatternError(flag, cut, 'needs the same rules')
+  const including = allowed.find((one) => isWithinPattern(before.inventory, pattern, one.pattern))
+  if (including !== undefined && findExample(populationOf(after), { pattern, exceptions: [] }).kind === 'allowed')
+    throw new WiderPatternError(flag, including, 'includes it')
+}
+
+function problemOfRemoval(before: ClusterAssessment, after: ClusterAssessment, pattern: Pattern): string | undefined {
   const left = findExample(populationOf(after), { pattern, exceptions: [] })
   if (left.kind === 'allowed') {
-    const including = patternsWith(before, 'allow').find((one) =>
-      isWithinPattern(before.inventory, pattern, one.pattern),
-    )
-    if (including !== undefined) return `the pattern '${including.text}' includes it; remove that pattern instead`
     const [wider] = namespacesOfPattern(after, pattern)
       .filter((name) => isHeld(after, name))
       .flatMap((name) => accessOfParts(after.workspace, servingParts(viewOf(after, name), pattern)))

@@ -1,4 +1,4 @@
-/** Runs `policy allow` and `policy block` on the files of a review, before its other decisions. The browser decides in this way. */
+/** Runs `policy allow`, `block` and `remove` on the files of a review, before its other decisions. The browser decides in this way. */
 
 import { shellCommand } from '#base/shell-command'
 import { printDay } from '#flows/instant'
@@ -8,6 +8,7 @@ import type { Choices } from '#policies/plans/choose-items'
 import { knownObjectsOf } from '#policies/plans/known-objects'
 import { editedSince } from '#policies/reconcile/edited-since'
 import type { LinesSetting } from '#policies/source/lines-setting'
+import { removeConnection } from '#policies/source/remove-lines'
 import { setLines } from '#policies/source/set-lines'
 import type { Outcome } from './close-namespaces'
 
@@ -19,7 +20,13 @@ export function withSetLines(
 ): Outcome {
   if (lines.length === 0) return review(given)
   const setting = linesSettingOf(given, assess)
-  const workspace = lines.reduce((files, choice) => setLines(files, choice, setting).edited.workspace, given.workspace)
+  const workspace = lines.reduce((files, { verb, pattern, reason }) => {
+    const { edited } =
+      verb === 'remove'
+        ? removeConnection(files, pattern, setting)
+        : setLines(files, { verb, pattern, reason }, setting)
+    return edited.workspace
+  }, given.workspace)
   const outcome = review(assess(workspace, given.judged))
   return { ...outcome, edited: editedSince(given.workspace, outcome.edited.workspace) }
 }

@@ -24,7 +24,7 @@ import type { FactLine } from '#policies/words/layout'
 import { newTrafficHeading, newTrafficOf, wordAdmittingRules, wordNewAmount } from '#policies/words/new-traffic-words'
 import { wordQuestion } from '#policies/words/question-words'
 import { type ReviewSection, sectionHeadings } from '#wire/review-sections'
-import { describeViolation, type Violation } from './access/describe-violation'
+import { describeViolation, type OfferedException, offerExceptions, type Violation } from './access/describe-violation'
 import { describeAnswer, describeRow, type InboxAnswer, type InboxRow } from './describe-row'
 import { namespacesOf } from './list-questions'
 import { type Mark, marksOf } from './mark-row'
@@ -56,6 +56,7 @@ export type InboxCard = {
   readonly answers: readonly InboxAnswer[]
   /** Set for a guarantee that the files violate. */
   readonly violation: Violation | null
+  readonly exceptions: readonly OfferedException[]
   /** The last UTC dates of the record. */
   readonly calendar: readonly string[]
   /** For a question about one item: the dates with its traffic. */
@@ -134,6 +135,7 @@ export function listCards(
       moreRows: rows.length - shown.length,
       answers: answers.map((answer) => describeAnswer(answer, digests)),
       violation: describeViolation(assessment, onlyItemOf(question)),
+      exceptions: offerExceptions(items),
       calendar: calendarOf(period),
       days: onlyItemOf(question)?.recorded?.days ?? [],
       client: client ? { workload: client.key, releases: releaseDaysOf(inventory.index.pods, client) } : null,

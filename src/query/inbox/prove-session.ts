@@ -4,7 +4,9 @@ import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { FlagError } from '#diagnosis/context/query-error'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import type { Pattern } from '#policies/patterns/pattern'
 import type { Choices } from '#policies/plans/choose-items'
+import { WiderPatternError } from '#policies/plans/remove-pattern-access'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { usualId } from '#policies/review/questions/question'
 import type { ClusterReview } from '#policies/review/review-cluster'
@@ -38,7 +40,13 @@ export type Reviews = readonly [ClusterReview, ...ClusterReview[]]
 /** Applies decisions to the files, or to those of an `earlier` round. It writes nothing, and throws if it refuses one. */
 export type Decide = (choices: Choices & ClosingScope, earlier?: Reviews) => Reviews
 
-export type Refusal = { readonly round: number; readonly index: number; readonly message: string }
+export type Refusal = {
+  readonly round: number
+  readonly index: number
+  readonly message: string
+  /** For a refused removal: the stated pattern that the user can remove instead. */
+  readonly wider?: Pattern
+}
 
 /** `review` has the edits of all rounds. */
 export type Proven = {
@@ -125,7 +133,12 @@ function proveRound(
   if (proof.kind === 'refused') {
     const { decision, error } = proof
     const message = error instanceof FlagError ? error.withoutFlags : error.message
-    return { round, index: decisions.indexOf(decision), message }
+    return {
+      round,
+      index: decisions.indexOf(decision),
+      message,
+      ...(error instanceof WiderPatternError && { wider: error.wider }),
+    }
   }
   const [review] = proof.result
   return {

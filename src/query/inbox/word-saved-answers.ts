@@ -15,8 +15,12 @@ export type ListedAnswer = {
 }
 
 export function listSavedAnswers(judged: readonly JudgedAnswer[]): readonly ListedAnswer[] {
-  const groups = groupBy(judged, (answer) => JSON.stringify(wordAnswer(answer)))
+  const groups = groupBy(judged, (answer) => keyOfListed(wordAnswer(answer)))
   return [...groups.values()].map((decisions) => ({ ...wordAnswer(decisions[0]), decisions }))
+}
+
+export function keyOfListed({ date, title, text, note }: Omit<ListedAnswer, 'decisions'>): string {
+  return JSON.stringify([date, title, text, note])
 }
 
 function wordAnswer(answer: JudgedAnswer): Omit<ListedAnswer, 'decisions'> {

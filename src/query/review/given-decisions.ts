@@ -54,16 +54,18 @@ export function choicesOf(given: readonly GivenDecision[]): GivenChoices {
   }
 }
 
-type LineDecision = Pick<GivenDecision, 'id' | 'reason'> & { readonly verb: 'allow' | 'deny' }
+type LineDecision = Pick<GivenDecision, 'id' | 'reason'> & { readonly verb: Exclude<AnswerVerb, 'ask'> }
 
-/** Separates the decisions of `policy allow` and `policy block`, whose ids become their patterns. */
+const lineCommands = { allow: 'allow', deny: 'block', remove: 'remove' } as const
+
+/** Separates the decisions of `policy allow`, `block` and `remove`, whose ids become their patterns. */
 function splitLines(given: readonly GivenDecision[]): {
   readonly lines: readonly LineDecision[]
   readonly decisions: readonly GivenDecision[]
 } {
   const lineOf = ({ verb, id, reason }: GivenDecision): readonly LineDecision[] => {
     const pattern = patternOfLineWord(id)
-    return pattern !== undefined && (verb === 'allow' || verb === 'deny') ? [{ verb, id: pattern, reason }] : []
+    return pattern !== undefined && verb !== 'ask' ? [{ verb, id: pattern, reason }] : []
   }
   return { lines: given.flatMap(lineOf), decisions: given.filter((decision) => lineOf(decision).length === 0) }
 }
@@ -80,7 +82,7 @@ export function printDecisionCommands(
   const commandOf = ({ verb, id, reason }: LineDecision): string => {
     const [client = '', server = ''] = id.split(' -> ')
     const why = reason === undefined ? '' : shellCommand` --reason ${reason}`
-    return `${shellCommand`portolan policy ${verb === 'allow' ? 'allow' : 'block'} ${client} ${server}`}${place}${why}`
+    return `${shellCommand`portolan policy ${lineCommands[verb]} ${client} ${server}`}${place}${why}`
   }
   return [...lines.map(commandOf), ...(decisions.length === 0 ? [] : [review + printDecisionFlags(decisions)])]
 }

@@ -70,6 +70,8 @@ export type PolicyStore = {
   /** The same for another of the deployments between which no evidence decides. */
   readonly candidateOf: (namespace: string, candidate: number) => OpenedNamespace
   readonly ambiguityOf: (namespace: string) => Ambiguity | undefined
+  /** True if a file of the directory has come, changed or gone since it was read. */
+  readonly isOutdated: () => Promise<boolean>
   /** Throws if `write` would refuse these edits. It changes no file. */
   readonly rehearseWrite: (edited: Edited) => Promise<void>
   readonly write: (edited: Edited) => Promise<void>
@@ -154,6 +156,11 @@ export async function openPolicies(
     filesOf,
     ambiguityOf,
     candidateOf: (namespace, candidate) => viewOf(namespace, ambiguityOf(namespace) ? candidate : 0),
+    isOutdated: () =>
+      opened.rejectChanges(textsOf([...views.values()], opened.decisions)).then(
+        () => false,
+        (error: unknown) => (error instanceof Failure ? true : Promise.reject(error)),
+      ),
     rehearseWrite: async (edited) => void (await prepareWrite(edited)),
     async write(edited) {
       const { edits, read } = await prepareWrite(edited)

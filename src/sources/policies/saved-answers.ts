@@ -9,19 +9,36 @@ import { answerVerbs } from '#policies/items/choices'
 import { looksLikePattern } from '#policies/patterns/parse-pattern'
 import { usualId } from '#policies/review/questions/question'
 import type { SavedAnswer } from '#query/inbox/judge-saved-answers'
-import { type ClosingScope, printScope, type SessionDecision } from '#query/inbox/prove-session'
+import { type ClosingScope, printScope, type SessionDecision, type SessionScope } from '#query/inbox/prove-session'
 import { basename, dirname, join, resolve, resolveLinks } from '#system/paths'
 
 export type AnswerStore = {
   /** The flags that choose the namespaces of this review. */
   readonly scope: string
+  /** The same flags, with the scope that the user has chosen in the browser. */
+  readonly scopeWith: (chosen: SessionScope) => string
   /** Throws if the file is damaged. */
   readonly read: () => readonly SavedAnswer[]
+  /** Returns what a review with the same flags has saved beside its answers. */
+  readonly readProgress: () => ReviewProgress | undefined
   /**
    * Changes only these answers, so that no review erases those of another. An added answer replaces that of its item and round.
    * Returns the reason if it cannot, and then keeps the earlier ones.
    */
-  readonly change: (added: readonly SavedAnswer[], removed: readonly SavedAnswer[]) => string | undefined
+  readonly change: (
+    added: readonly SavedAnswer[],
+    removed: readonly SavedAnswer[],
+    progress?: ReviewProgress,
+  ) => string | undefined
+}
+
+/** The scope that the user has chosen in the browser, and the skipped questions. It ends with the last answer. */
+export type ReviewProgress = SessionScope & { readonly skipped: readonly string[] }
+
+type AnswerFile = {
+  readonly answers: readonly SavedAnswer[]
+  /** By the flags of the review. Releases up to 0.13.0 stored none. */
+  readonly progress: Readonly<Record<string, ReviewProgress>>
 }
 
 type ScopeFlags = ClosingScope & { readonly namespace?: string | undefined }
@@ -30,20 +47,29 @@ export function openAnswerStore(directory: string, flags: ScopeFlags): AnswerSto
   const reviewed = realPathOf(resolve(directory))
   const state = process.env.XDG_STATE_HOME || join(homedir(), '.local', 'state')
   const path = join(state, 'portolan', 'answers', `${sha256Hex(reviewed, 16).toLowerCase()}.json`)
-  const scope = (flags.namespace === undefined ? '-A' : `-n ${flags.namespace}`) + printScope(flags)
-  const read: AnswerStore['read'] = () => (existsSync(path) ? readAnswers(path) : [])
+  const scopeWith: AnswerStore['scopeWith'] = ({ start = flags.start, direction = flags.direction }) =>
+    (flags.namespace === undefined ? '-A' : `-n ${flags.namespace}`) +
+    printScope({ start, direction: direction === 'both' ? undefined : direction })
+  const scope = scopeWith({})
+  const readFile = (): AnswerFile => (existsSync(path) ? readAnswerFile(path) : { answers: [], progress: {} })
   return {
     scope,
-    read,
-    change(added, removed) {
-      if (added.length + removed.length === 0) return undefined
+    scopeWith,
+    read: () => readFile().answers,
+    readProgress: () => readFile().progress[scope],
+    change(added, removed, ownProgress) {
+      if (added.length + removed.length === 0 && (ownProgress === undefined || !existsSync(path))) return undefined
       const savedAt = new Date().toISOString()
       const [replaced, withdrawn] = [new Set(added.map(placeOf)), new Set(removed.map(identityOf))]
       try {
-        const kept = read().filter((answer) => !replaced.has(placeOf(answer)) && !withdrawn.has(identityOf(answer)))
-        const answers = [...kept, ...added.map((one) => (one.savedAt === undefined ? { ...one, savedAt, scope } : one))]
+        const file = readFile()
+        const progress = { ...file.progress, ...(ownProgress && { [scope]: ownProgress }) }
+        const kept = file.answers.filter(
+          (answer) => !replaced.has(placeOf(answer)) && !withdrawn.has(identityOf(answer)),
+        )
+        const answers = [...kept, ...added.map((one) => (one.savedAt === undefined ? { scope, ...one, savedAt } : one))]
         if (answers.length === 0) rmSync(path, { force: true })
-        else replaceFile(path, JSON.stringify({ directory: reviewed, answers }, undefined, 2))
+        else replaceFile(path, JSON.stringify({ directory: reviewed, answers, progress }, undefined, 2))
         return undefined
       } catch (error) {
         return `${path} cannot be written: ${errorMessageOf(error)}`
@@ -61,7 +87,8 @@ export function subjectOfAnswer({ id, saw }: SessionDecision): string {
   return saw.id === usualId ? `${usualId} ${saw.digest}` : saw.id
 }
 
-function placeOf(answer: SavedAnswer): string {
+/** The store has one answer in each place. */
+export function placeOf(answer: SavedAnswer): string {
   return `${answer.round} ${subjectOfAnswer(answer)}`
 }
 
@@ -87,7 +114,7 @@ function replaceFile(path: string, text: string): void {
   }
 }
 
-function readAnswers(path: string): readonly SavedAnswer[] {
+function readAnswerFile(path: string): AnswerFile {
   const damaged = (reason: string): Failure =>
     new Failure(
       'usage.bad-argument',
@@ -101,9 +128,23 @@ function readAnswers(path: string): readonly SavedAnswer[] {
   }
   if (!isRecord(saved) || !Array.isArray(saved.answers) || !saved.answers.every(isAnswer))
     throw damaged('expected a list of answers')
+  const { progress = {} } = saved
+  if (!isRecord(progress) || !Object.values(progress).every(isProgress))
+    throw damaged('expected the scope of each review')
   // Release 0.10.0 stored no time, so its answers get that of their file. Up to 0.13.0, the lines that they saw are unknown.
   const savedAt = statSync(path).mtime.toISOString()
-  return saved.answers.map((answer) => ({ savedAt, sawLines: '', ...answer }))
+  const answers = saved.answers.map((answer) => ({ savedAt, sawLines: '', ...answer }))
+  return { answers, progress: progress as AnswerFile['progress'] }
+}
+
+function isProgress(value: unknown): boolean {
+  const isTexts = (list: unknown): boolean => Array.isArray(list) && list.every((one) => typeof one === 'string')
+  return (
+    isRecord(value) &&
+    isTexts(value.start ?? []) &&
+    isTexts(value.skipped) &&
+    [undefined, 'ingress', 'egress', 'both'].some((direction) => direction === value.direction)
+  )
 }
 
 function isAnswer(value: unknown): value is SavedAnswer {

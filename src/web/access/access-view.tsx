@@ -4,6 +4,15 @@ import { type ReactNode, useEffect, useState } from 'react'
 import { Link } from 'wouter'
 import type { AccessAction } from '#query/inbox/access/access-change'
 import type { AccessEdge, AccessQuestion } from '#query/inbox/describe-access'
+import {
+  pendingOf,
+  stepsOf,
+  type UndoStep,
+  type WordedDecision,
+  withAllChecked,
+  withOwnRound,
+  withoutDecision,
+} from '#query/inbox/review-session'
 import { useServer } from '../api/use-server'
 import { Completion } from '../parts/completion'
 import { SegmentedControl } from '../parts/controls'
@@ -13,15 +22,6 @@ import { RangeSelect } from '../parts/time-range'
 import { GuaranteeDialog } from '../review/guarantee-dialog'
 import { GuaranteeList } from '../review/guarantee-list'
 import { FilesNotice, PendingNotice, RefusalNotices, ReviewFrame } from '../review/review-frame'
-import {
-  pendingOf,
-  stepsOf,
-  type UndoStep,
-  type WordedDecision,
-  withAllChecked,
-  withOwnRound,
-  withoutDecision,
-} from '../review/session'
 import { useSession } from '../review/session-store'
 import { useKeys } from '../review/use-keys'
 import { type Screen, useAccess } from '../review/use-review'

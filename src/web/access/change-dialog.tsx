@@ -11,9 +11,9 @@ import {
 } from '#query/inbox/access/access-change'
 import type { RowRule } from '#query/inbox/access/describe-rules'
 import type { WorkloadChoice } from '#query/inbox/access/find-workload'
+import type { WordedDecision } from '#query/inbox/review-session'
 import { Dialog } from '../parts/dialog'
 import { Notice } from '../parts/states'
-import type { WordedDecision } from '../review/session'
 import { useChangePreview } from '../review/use-review'
 import { ConnectionFields, parseFields } from './connection-fields'
 
@@ -33,7 +33,7 @@ type ChangeDialogProps = {
   readonly onClose: () => void
 }
 
-export const actionLabels = { allow: 'Allow', block: 'Block', remove: 'Remove' } as const
+export const actionLabels = { allow: 'Allow', block: 'Block', remove: 'Remove', unblock: 'Unblock' } as const
 
 const actionWords = {
   allow: { help: 'The connection will work. Portolan writes its rules at both ends.', done: 'Allowed' },
@@ -44,6 +44,10 @@ const actionWords = {
   remove: {
     help: 'The connection will fail. Portolan takes it out of the policies, and a review can ask about it again.',
     done: 'Removed',
+  },
+  unblock: {
+    help: 'Portolan deletes the denial, and writes no rule. If the connection has traffic, you can then allow it.',
+    done: 'Unblocked',
   },
 } as const
 
@@ -74,6 +78,7 @@ export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialog
   const isSettled = useSettled(pattern) === pattern
   const preview = useChangePreview(isSettled ? change : undefined, decisionsWith(''))
   const offersBlock = action === 'remove' && row?.canBlock === true
+  const wider = preview.data?.wider
   const submit = (event: SubmitEvent): void => {
     event.preventDefault()
     if (change === undefined) {
@@ -85,7 +90,7 @@ export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialog
   }
   return (
     <Dialog
-      title={row ? `${actionLabels[action]} ${titleOfConnection(draft)}?` : 'Allow a connection'}
+      title={row ? `${actionLabels[action]} ${titleOfConnection(fields)}?` : 'Allow a connection'}
       onClose={onClose}
     >
       <form className="stack" onSubmit={submit}>
@@ -101,15 +106,17 @@ export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialog
             }}
           />
         )}
-        <label className="field">
-          Reason (optional)
-          <input
-            value={reason}
-            maxLength={500}
-            data-starts={row ? '' : undefined}
-            onChange={(event) => setReason(event.target.value)}
-          />
-        </label>
+        {action !== 'unblock' && (
+          <label className="field">
+            Reason (optional)
+            <input
+              value={reason}
+              maxLength={500}
+              data-starts={row ? '' : undefined}
+              onChange={(event) => setReason(event.target.value)}
+            />
+          </label>
+        )}
         <div className="stack tight change-effects" aria-live="polite">
           {change && <Effects preview={preview} rules={row?.rules ?? []} />}
         </div>
@@ -117,8 +124,13 @@ export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialog
         {offersBlock && (
           <p className="muted">“Block instead” also stores a denial, so reviews do not ask about it again.</p>
         )}
-        <div className="row">
+        <div className="row wrap">
           <code className="spacer">{row === undefined && pattern}</code>
+          {wider && (
+            <button type="button" className="button" onClick={() => setFields(wider)}>
+              Remove {titleOfConnection(wider)} instead
+            </button>
+          )}
           {offersBlock && (
             <button type="button" className="button" onClick={() => setAction('block')}>
               Block instead

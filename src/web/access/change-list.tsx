@@ -3,11 +3,11 @@ import { LoaderCircle, Undo2 } from 'lucide-react'
 import { type ReactNode, useEffect, useRef } from 'react'
 import { Link } from 'wouter'
 import { pluralize } from '#base/text'
+import type { UndoStep } from '#query/inbox/review-session'
 import { useServer } from '../api/use-server'
 import { IconButton } from '../parts/controls'
 import { Folded } from '../parts/folded'
 import { statusTones } from '../review/section-tone'
-import type { UndoStep } from '../review/session'
 import type { Screen } from '../review/use-review'
 
 type ChangeListProps = {

@@ -1,7 +1,7 @@
 /** Lays the user's changes over the rows, so that a row changes at once, and the server's check can follow. */
 import { type ConnectionChange, patternOfConnection } from '#query/inbox/access/access-change'
 import type { AccessRow } from '#query/inbox/access/list-rows'
-import type { UndoStep } from '../review/session'
+import type { UndoStep } from '#query/inbox/review-session'
 import type { SideName } from './access-diagram'
 
 /** `step` is the user's latest change of this connection. */
@@ -19,7 +19,7 @@ type Overlay = {
   readonly isChecked: boolean
 }
 
-const statesAfter = { allow: 'allowed', block: 'blocked', remove: 'removed' } as const
+const statesAfter = { allow: 'allowed', block: 'blocked', remove: 'removed', unblock: 'undecided' } as const
 
 export function showRows(rows: readonly AccessRow[], { name, side, steps, isChecked }: Overlay): readonly ShownRow[] {
   const [own, peer] = side === 'callers' ? (['server', 'client'] as const) : (['client', 'server'] as const)
@@ -33,6 +33,8 @@ export function showRows(rows: readonly AccessRow[], { name, side, steps, isChec
     const found = changes.get(patterns[at] ?? '')
     if (found === undefined) return row
     const { change, step } = found
+    // The row keeps its buttons, because the next step is usually to allow it.
+    if (isChecked && change.action === 'unblock') return row
     if (!isChecked && row.state !== statesAfter[change.action])
       return { ...row, state: statesAfter[change.action], why: [], rules: [], actions: [], step }
     return change.action === 'remove' && row.state === 'undecided'

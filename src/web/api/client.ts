@@ -21,9 +21,6 @@ export const isForbidden = (error: unknown): boolean => error instanceof ApiErro
 
 const tokenKey = `portolan-token:${basePath}`
 
-/** Differs between two runs of `policy review --web`. */
-export const runId = (): string => sessionStorage.getItem(tokenKey)?.slice(0, 8) ?? ''
-
 export const hasToken = (): boolean => sessionStorage.getItem(tokenKey) !== null
 
 /** Stores the token, and discards all data that was cached with the previous one. */

@@ -4,8 +4,8 @@ import type { ReactNode } from 'react'
 import { groupBy } from '#base/group-by'
 import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
 import type { InboxCard } from '#query/inbox/list-cards'
+import { isChosen, type UncheckedDecisions } from '#query/inbox/review-session'
 import { ownRisksOf } from './row-risks'
-import { isChosen, type UncheckedDecisions } from './session'
 
 /** Without `choose`, the review takes no decision. */
 type Choosing = { readonly chosen: UncheckedDecisions; readonly choose: ((answer: InboxAnswer) => void) | undefined }

@@ -4,10 +4,10 @@ import { errorMessageOf } from '#base/failure'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { type Connection, patternOfConnection } from '#query/inbox/access/access-change'
 import type { WorkloadChoice } from '#query/inbox/access/find-workload'
+import type { WordedDecision } from '#query/inbox/review-session'
 import { ConnectionFields, parseFields } from '../access/connection-fields'
 import { Dialog } from '../parts/dialog'
 import { Notice } from '../parts/states'
-import type { WordedDecision } from './session'
 
 type GuaranteeDialogProps = {
   /** The fields to start from. */
@@ -39,6 +39,7 @@ export function GuaranteeDialog({ start, guarantee, workloads, decide, onClose }
         id,
         reason: reason.trim() || undefined,
         ...(except.length > 0 && { except }),
+        ...(guarantee !== undefined && { isException: true }),
         title: [id, ...except].join(', except '),
         text: guarantee === undefined ? 'Guarantee that it never connects' : 'Exception to the guarantee',
       },
@@ -51,7 +52,7 @@ export function GuaranteeDialog({ start, guarantee, workloads, decide, onClose }
         <p className="muted">
           {guarantee === undefined
             ? 'No present or future client may connect directly to the server. A guarantee writes no rule, and every review tests it.'
-            : `This connection keeps working, and no longer violates the guarantee never ${guarantee}.`}
+            : `The guarantee never ${guarantee} leaves this connection out. An exception writes no rule.`}
         </p>
         <ConnectionFields value={fields} workloads={workloads} needsPorts={false} onChange={setFields} />
         {guarantee === undefined && (

@@ -2,7 +2,7 @@
 import { pluralize } from '#base/text'
 import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
 import type { InboxCard } from '#query/inbox/list-cards'
-import type { UncheckedDecisions } from './session'
+import type { UncheckedDecisions } from '#query/inbox/review-session'
 
 /** Returns the answers that each of these rows takes. */
 export function answersOfSelection(rows: readonly InboxRow[]): readonly InboxAnswer[] {

@@ -1,8 +1,8 @@
 /** Which questions are left, and in which order the page asks them. */
 import { compareText } from '#base/text'
 import type { InboxCard } from '#query/inbox/list-cards'
+import { chosenOf, isAnswered, type ReviewSession } from '#query/inbox/review-session'
 import { matchesRow } from './row-table'
-import { type BrowserSession, chosenOf, isAnswered } from './session'
 
 export type CardListOptions = { readonly search: string; readonly isByOwner: boolean }
 
@@ -19,7 +19,7 @@ type CardLists = {
  */
 export function placeInReview(
   cards: readonly InboxCard[],
-  session: BrowserSession,
+  session: ReviewSession,
   { search, isByOwner }: CardListOptions,
 ): CardLists {
   const chosen = chosenOf(session)
@@ -51,7 +51,7 @@ export function teamOf({ owners }: InboxCard): string {
   return owners.length === 1 ? `Team ${owners[0]}` : 'Several teams'
 }
 
-export function isRefused({ refused }: BrowserSession, card: InboxCard): boolean {
+export function isRefused({ refused }: ReviewSession, card: InboxCard): boolean {
   return refused.some(({ decision: { saw } }) => saw !== undefined && hasId(card, saw.id))
 }
 

@@ -4,12 +4,14 @@ import { Link } from 'wouter'
 import { joinWithLimit, pluralize } from '#base/text'
 import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
 import type { InboxCard } from '#query/inbox/list-cards'
+import { chosenOf, isAnswered, toggleRow, withAnswer, withSkipped } from '#query/inbox/review-session'
 import { useServer } from '../api/use-server'
 import { Folded } from '../parts/folded'
 import { useUrl } from '../shell/use-url'
 import { CardAnswers } from './answer-buttons'
 import { CallDiagram } from './call-diagram'
 import { DayStrip, printDate } from './day-strip'
+import { ExceptionButtons } from './exception-buttons'
 import { FactList } from './fact-list'
 import { flowFilterOf } from './flow-filter'
 import { Marks } from './marks'
@@ -17,7 +19,6 @@ import { answersOfRest, answersOfSelection, changedItemsOf, withRowCount } from 
 import { withRisksOnRows } from './row-risks'
 import { matchesRow, RowTable } from './row-table'
 import { cardTone } from './section-tone'
-import { chosenOf, isAnswered, withAnswer, withRowToggled, withSkipped } from './session'
 import { useSession } from './session-store'
 import { useKeys } from './use-keys'
 import type { Screen } from './use-review'
@@ -64,7 +65,7 @@ export function QuestionCard({ card, screen, moveOn, editPattern }: QuestionCard
     setReason('')
   }
   const chooseRow = (row: InboxRow, answer: InboxAnswer): void => {
-    store.update((one) => withRowToggled(one, row, answer, reason))
+    store.update(toggleRow(chosen, row, answer, reason))
     setReason('')
   }
   const isDone = isAnswered(chosen, card)
@@ -127,6 +128,7 @@ export function QuestionCard({ card, screen, moveOn, editPattern }: QuestionCard
           <b role="status">The rows that you changed keep their answers. These buttons answer the other rows.</b>
         )}
         {card.violation && canDecide && <ViolationButtons screen={screen} violation={card.violation} />}
+        {card.exceptions.length > 0 && canDecide && <ExceptionButtons screen={screen} exceptions={card.exceptions} />}
         <CardAnswers
           answers={answers.map((answer) => withRisksOnRows(card, answer, selected.length > 0 ? selected : rows))}
           chosen={chosen}

@@ -3,15 +3,15 @@ import { Check, SkipForward, Undo2 } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { groupBy } from '#base/group-by'
 import type { InboxCard } from '#query/inbox/list-cards'
+import { type ReviewSession, stepsOf, type UndoStep } from '#query/inbox/review-session'
 import { Checkbox, IconButton } from '../parts/controls'
 import { type CardListOptions, teamOf } from './place-in-review'
-import { type BrowserSession, stepsOf, type UndoStep } from './session'
 
 type QuestionListProps = {
   /** Those without an answer. */
   readonly cards: readonly InboxCard[]
   readonly current: InboxCard | undefined
-  readonly session: BrowserSession
+  readonly session: ReviewSession
   readonly listing: CardListOptions
   readonly onListing: (listing: CardListOptions) => void
   readonly show: (id: string) => void

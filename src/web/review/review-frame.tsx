@@ -2,12 +2,13 @@
 import { LoaderCircle, RefreshCw } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { pluralize } from '#base/text'
+import { pendingOf, stepsOf, withAllChecked, withoutDecisions, withoutRefusal } from '#query/inbox/review-session'
 import { useServer } from '../api/use-server'
+import { ConfirmButton } from '../parts/confirm-button'
 import { printTime, timeZone } from '../parts/format'
 import { ErrorState, Notice } from '../parts/states'
 import { FileLoader } from './file-loader'
 import { ContradictionQuestion, ResumeOffer, SavingNotice } from './saved-answers'
-import { pendingOf, stepsOf, withAllChecked, withoutDecisions } from './session'
 import { useSession } from './session-store'
 import { type Screen, useRefresh, useScreen } from './use-review'
 
@@ -23,8 +24,10 @@ export function ReviewFrame({
   const { data, error, refetch, isPlaceholderData } = useScreen()
   const [session, store] = useSession()
   const hasObjects = useServer().data?.hasObjects === true
-  if (!session.hasBegun) return <ResumeOffer />
-  const contradicted = session.unfit?.find(({ isContradicted }) => isContradicted)
+  if (!session.isLoaded && session.serverProblem !== undefined)
+    return <ErrorState error={new Error(session.serverProblem)} retry={store.sync} />
+  if (session.hasOffer) return <ResumeOffer />
+  const contradicted = session.unfit.find(({ isContradicted }) => isContradicted)
   if (contradicted !== undefined) return <ContradictionQuestion answer={contradicted} />
   if (data !== undefined)
     return (
@@ -41,15 +44,21 @@ export function ReviewFrame({
   if (!error) return <Working>Reviewing the record…</Working>
   const hasState = session.decisions.length > 0 || session.start !== undefined || session.direction !== undefined
   const startOver = (): void =>
-    store.update((current) => ({ ...withoutDecisions(current), start: undefined, direction: undefined }))
+    store.update((current) => ({
+      ...withoutDecisions(current, session.decisions),
+      start: undefined,
+      direction: undefined,
+    }))
   return (
     <>
       <ErrorState error={error} retry={refetch} />
       {hasState && (
         <div className="row start-over">
-          <button type="button" className="link" onClick={startOver}>
-            Discard the scope and all decisions
-          </button>
+          <ConfirmButton
+            label="Discard the scope and all decisions"
+            question={`Discard the scope and ${pluralize(session.decisions.length, 'decision')}?`}
+            onConfirm={startOver}
+          />
         </div>
       )}
     </>
@@ -98,11 +107,7 @@ export function RefusalNotices(): ReactNode {
     <Notice key={refusal.decision.id} tone="bad">
       <b>{refusal.decision.title}</b> was refused, and your other decisions are kept:{' '}
       <span className="refusal-message">{refusal.message}</span>{' '}
-      <button
-        type="button"
-        className="link"
-        onClick={() => store.update((one) => ({ ...one, refused: one.refused.filter((other) => other !== refusal) }))}
-      >
+      <button type="button" className="link" onClick={() => store.update((one) => withoutRefusal(one, refusal))}>
         Dismiss
       </button>
     </Notice>

@@ -2,6 +2,16 @@
 import { List, Plus, Settings2, Undo2 } from 'lucide-react'
 import { type ReactNode, useEffect, useLayoutEffect, useState } from 'react'
 import { pluralize } from '#base/text'
+import {
+  pendingOf,
+  stepsOf,
+  type UndoStep,
+  type WordedDecision,
+  withAllChecked,
+  withDecision,
+  withoutDecision,
+  withSkipped,
+} from '#query/inbox/review-session'
 import { ChangeDialog, type ChangeDraft } from '../access/change-dialog'
 import { fieldsOfPattern } from '../access/connection-fields'
 import { useServer } from '../api/use-server'
@@ -13,16 +23,6 @@ import { QuestionCard } from './question-card'
 import { QuestionList } from './question-list'
 import { FilesNotice, RefusalNotices, ReviewFrame, Working } from './review-frame'
 import { ScopeDialog } from './scope-dialog'
-import {
-  pendingOf,
-  stepsOf,
-  type UndoStep,
-  type WordedDecision,
-  withAllChecked,
-  withDecision,
-  withoutDecision,
-  withSkipped,
-} from './session'
 import { useSession } from './session-store'
 import { SummaryScreen } from './summary-screen'
 import { useKeys } from './use-keys'

@@ -1,47 +1,71 @@
 /** Lists the answers that an earlier review of the checkout saved, asks about those that the files contradict, and says if one cannot be saved. */
 import { type UseMutationResult, useMutation, useQuery } from '@tanstack/react-query'
-import { Fragment, type ReactNode, useEffect } from 'react'
+import { Fragment, type ReactNode } from 'react'
 import { pluralize } from '#base/text'
-import type { ListedAnswer } from '#query/inbox/word-saved-answers'
-import { useServer } from '../api/use-server'
+import type { SessionScope } from '#query/inbox/prove-session'
+import { withAllChecked, withDecision, withoutUnfit } from '#query/inbox/review-session'
+import { keyOfListed, type ListedAnswer } from '#query/inbox/word-saved-answers'
+import { postUntyped } from '../api/client'
+import { ConfirmButton } from '../parts/confirm-button'
 import { ErrorState, Loading, Notice } from '../parts/states'
-import { adoptBrowserAnswers, discardAnswers, fetchSavedAnswers, resumeAnswers } from './answer-saver'
-import { type BrowserSession, withAllChecked, withDecision, withResumed } from './session'
 import { useSession } from './session-store'
-
-const begun = (session: BrowserSession): BrowserSession => ({ ...session, hasBegun: true })
+import { sessionPath } from './shared-session'
 
 const countDecisions = (answers: readonly ListedAnswer[]): number => answers.flatMap((one) => one.decisions).length
 
-const keyOf = ({ date, title, text, note }: ListedAnswer): string => JSON.stringify([date, title, text, note])
-
 export function ResumeOffer(): ReactNode {
   const [session, store] = useSession()
-  const source = useServer().data?.source ?? ''
-  const queryFn = (): Promise<readonly ListedAnswer[]> =>
-    adoptBrowserAnswers(source).then(() => fetchSavedAnswers(session))
-  const { data: answers, error, refetch } = useQuery({ queryKey: ['saved-answers'], queryFn })
+  const scope = wordScope(session)
+  const {
+    data: answers,
+    error,
+    refetch,
+  } = useQuery({
+    queryKey: ['saved-answers', session.generation, scope],
+    queryFn: () => store.sync().then(() => postUntyped<readonly ListedAnswer[]>(`${sessionPath}/list`, {})),
+    gcTime: 0,
+  })
   const resume = useResume()
-  const discard = useMutation({ mutationFn: discardAnswers, onSuccess: () => store.update(begun) })
-  useEffect(() => {
-    if (answers?.length === 0) store.update(begun)
-  }, [answers, store])
-  if (error) return <ErrorState error={error} retry={refetch} />
-  if (!answers?.length || resume.isPending) return <Loading />
+  const discard = useMutation({
+    mutationFn: (listed: readonly ListedAnswer[]) =>
+      store.call('discard', { answers: listed.flatMap(({ decisions }) => decisions).map(({ saved }) => saved) }),
+    // Another review can have saved more answers since they were listed.
+    onSuccess: () => store.session().hasOffer && refetch(),
+  })
+  const dropScope = (): void => store.update((current) => ({ ...current, start: undefined, direction: undefined }))
+  if (error)
+    return (
+      <>
+        <ErrorState error={error} retry={refetch} />
+        {scope !== '' && (
+          <div className="row start-over">
+            <button type="button" className="button" onClick={dropScope}>
+              Use the scope of the command
+            </button>
+          </div>
+        )}
+      </>
+    )
+  if (answers === undefined || resume.isPending) return <Loading />
   const failure = resume.error ?? discard.error
+  const count = pluralize(countDecisions(answers), 'decision')
   return (
     <div className="page">
       <section className="box padded stack" aria-label="Saved answers">
         <h2>Continue where you stopped?</h2>
-        <p>An earlier review of this directory left {pluralize(countDecisions(answers), 'decision')} unwritten.</p>
+        <p>
+          An earlier review of this directory left {count} unwritten. {scope !== '' && `Its scope was ${scope}.`}
+        </p>
         <AnswerList answers={answers} />
         <div className="row">
           <button type="button" className="button primary" onClick={() => resume.mutate()}>
             Continue
           </button>
-          <button type="button" className="button" onClick={() => discard.mutate(answers)}>
-            Discard them
-          </button>
+          <ConfirmButton
+            label="Discard them"
+            question={`Discard ${count}?`}
+            onConfirm={() => discard.mutate(answers)}
+          />
         </div>
         {failure && <Notice tone="bad">{failure.message}</Notice>}
       </section>
@@ -49,11 +73,18 @@ export function ResumeOffer(): ReactNode {
   )
 }
 
+/** Returns an empty string for the scope of the command. */
+function wordScope({ start = [], direction }: SessionScope): string {
+  const namespaces = start.map((name) => (name === 'all' ? 'all namespaces' : name))
+  const directions = direction === undefined ? [] : [direction === 'both' ? 'both directions' : `only ${direction}`]
+  return [...namespaces, ...directions].join(', ')
+}
+
 function AnswerList({ answers }: { readonly answers: readonly ListedAnswer[] }): ReactNode {
   return (
     <dl className="fact-list">
       {answers.map((answer) => (
-        <Fragment key={keyOf(answer)}>
+        <Fragment key={keyOfListed(answer)}>
           <dt>{answer.date}</dt>
           <dd>
             <b>{answer.title}</b>
@@ -66,31 +97,14 @@ function AnswerList({ answers }: { readonly answers: readonly ListedAnswer[] }):
   )
 }
 
-function useResume(): UseMutationResult<unknown, Error, void> {
-  const [session, store] = useSession()
-  return useMutation({
-    mutationFn: () => resumeAnswers(session),
-    onSuccess: ({ answers, unfit }) => store.update((current) => withResumed(current, answers, unfit)),
-  })
-}
-
-/** Returns the request that deletes answers which were not resumed. */
-function useDismiss(): UseMutationResult<void, Error, readonly ListedAnswer[]> {
+function useResume(): UseMutationResult<void, Error, void> {
   const [, store] = useSession()
-  return useMutation({
-    mutationFn: discardAnswers,
-    onSuccess: (_, answers) => store.update((current) => withoutUnfit(current, answers)),
-  })
-}
-
-function withoutUnfit(session: BrowserSession, answers: readonly ListedAnswer[]): BrowserSession {
-  return { ...session, unfit: (session.unfit ?? []).filter((answer) => !answers.includes(answer)) }
+  return useMutation({ mutationFn: () => store.call('resume') })
 }
 
 /** Asks about one answer that the files contradict. The review shows no status until the user has chosen. */
 export function ContradictionQuestion({ answer }: { readonly answer: ListedAnswer }): ReactNode {
   const [, store] = useSession()
-  const dismiss = useDismiss()
   const decisions = answer.decisions.map(({ renewed }) => renewed)
   const insist = (): void =>
     store.update((current) => withAllChecked(decisions.reduce(withDecision, withoutUnfit(current, [answer]))))
@@ -100,41 +114,50 @@ export function ContradictionQuestion({ answer }: { readonly answer: ListedAnswe
         <h2>The files contradict this answer</h2>
         <AnswerList answers={[answer]} />
         <div className="row wrap">
-          <button type="button" className="button" disabled={dismiss.isPending} onClick={insist}>
+          <button type="button" className="button" onClick={({ detail }) => detail < 2 && insist()}>
             Use my answer
           </button>
           <button
             type="button"
             className="button"
-            disabled={dismiss.isPending}
-            onClick={() => dismiss.mutate([answer])}
+            onClick={({ detail }) => detail < 2 && store.update((current) => withoutUnfit(current, [answer]))}
           >
             Keep the files as they are
           </button>
         </div>
-        {dismiss.error && <Notice tone="bad">{dismiss.error.message}</Notice>}
       </section>
     </div>
   )
 }
 
 export function SavingNotice(): ReactNode {
-  const [{ saveProblem, unfit = [] }] = useSession()
-  const [resume, dismiss] = [useResume(), useDismiss()]
+  const [{ saveProblem, serverProblem, hasDropped, unfit }, store] = useSession()
+  const resume = useResume()
+  if (serverProblem !== undefined || hasDropped)
+    return (
+      <Notice tone="bad">
+        {hasDropped && <b>Your last answer did not reach the server, so it was taken back. </b>}
+        {serverProblem === undefined ? 'Give it again.' : `${serverProblem} Your earlier answers are kept.`}
+      </Notice>
+    )
   if (saveProblem !== undefined)
-    return <Notice tone="bad">Your latest answers are only in this tab, so keep it open. {saveProblem}</Notice>
+    return <Notice tone="bad">Your latest answers are not saved, so keep the command running. {saveProblem}</Notice>
   if (unfit.length === 0) return null
+  const count = countDecisions(unfit)
   return (
     <Notice tone="info">
-      {pluralize(countDecisions(unfit), 'saved decision was', 'saved decisions were')} not resumed.{' '}
-      <button type="button" className="link" disabled={resume.isPending} onClick={() => resume.mutate()}>
-        Try them again
-      </button>
-      {' or '}
-      <button type="button" className="link" disabled={dismiss.isPending} onClick={() => dismiss.mutate(unfit)}>
-        discard them
-      </button>{' '}
-      {(resume.error ?? dismiss.error)?.message}
+      <div className="row wrap">
+        {pluralize(count, 'saved decision was', 'saved decisions were')} not resumed.
+        <button type="button" className="button" disabled={resume.isPending} onClick={() => resume.mutate()}>
+          Try them again
+        </button>
+        <ConfirmButton
+          label="Discard them"
+          question={`Discard ${pluralize(count, 'decision')}?`}
+          onConfirm={() => store.update((current) => withoutUnfit(current, unfit))}
+        />
+        {resume.error?.message}
+      </div>
     </Notice>
   )
 }

@@ -1,13 +1,13 @@
 /** What the review closes, and on a broker, which files it starts from. */
 import { type ReactNode, useState } from 'react'
 import { pluralize } from '#base/text'
+import { withoutDecisions } from '#query/inbox/review-session'
 import { useServer } from '../api/use-server'
 import { ConfirmButton } from '../parts/confirm-button'
 import { Checkbox, SegmentedControl } from '../parts/controls'
 import { Dialog } from '../parts/dialog'
 import { Notice } from '../parts/states'
 import { FileLoader } from './file-loader'
-import { withoutDecisions } from './session'
 import { useSession } from './session-store'
 import type { Screen } from './use-review'
 
@@ -27,8 +27,11 @@ export function ScopeDialog({ screen, onClose }: ScopeDialogProps): ReactNode {
   )
   // The items of another direction are other items.
   const isTurned = direction !== (screen.direction ?? 'both')
+  const discarding = `Discard ${pluralize(session.decisions.length, 'decision')}?`
   const save = (): void => {
-    store.update((current) => (isTurned ? { ...withoutDecisions(current), start, direction } : { ...current, start }))
+    store.update((current) =>
+      isTurned ? { ...withoutDecisions(current, session.decisions), start, direction } : { ...current, start },
+    )
     onClose()
   }
   return (
@@ -74,17 +77,21 @@ export function ScopeDialog({ screen, onClose }: ScopeDialogProps): ReactNode {
       <div className="row">
         <ConfirmButton
           label="Discard all decisions"
-          question={`Discard ${pluralize(session.decisions.length, 'decision')}?`}
+          question={discarding}
           disabled={session.decisions.length === 0}
           onConfirm={() => {
-            store.update(withoutDecisions)
+            store.update((current) => withoutDecisions(current, session.decisions))
             onClose()
           }}
         />
         <span className="spacer" />
-        <button type="button" className="button primary" onClick={save}>
-          Use this scope
-        </button>
+        {isTurned && session.decisions.length > 0 ? (
+          <ConfirmButton label="Use this scope" question={discarding} onConfirm={save} />
+        ) : (
+          <button type="button" className="button primary" onClick={save}>
+            Use this scope
+          </button>
+        )}
       </div>
     </Dialog>
   )

@@ -19,7 +19,7 @@ import { ReplayTable } from './replay-table'
 import { RefreshButton } from './review-frame'
 import { statusTones } from './section-tone'
 import { useSession } from './session-store'
-import { type Screen, useFiles, useWrite } from './use-review'
+import { type Screen, useFiles, useWrite, useWriteError } from './use-review'
 
 const maxOpen = 5
 const maxWritten = 10
@@ -29,7 +29,7 @@ type SummaryScreenProps = { readonly screen: Screen; readonly show: (id: string)
 export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
   const { status, verdict, headline, exposure, hasFiles, isExposureOpen, replay, summary, warnings, apply } = screen
   const open = screen.cards.filter(({ isOptional }) => !isOptional)
-  const [{ generation, written, decisions }] = useSession()
+  const [{ written, decisions }] = useSession()
   const files = useFiles(hasFiles)
   const changes = files.data && <Changes changes={files.data.changes} />
   // When a cluster is first closed, every line is new, and the gain says more than the lines do.
@@ -63,7 +63,7 @@ export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
           </Folded>
         </Part>
       )}
-      {hasFiles && <Actions key={generation} screen={screen} files={files.data} isLoading={files.isPending} />}
+      {hasFiles && <Actions screen={screen} files={files.data} isLoading={files.isPending} />}
       {files.error && <Notice tone="bad">{files.error.message}</Notice>}
       {isEdit && changes}
       {screen.waitingCount > 0 && (
@@ -149,8 +149,8 @@ function Actions({ screen: { changedFiles, readAt, status, writeProblem }, files
   const [{ written }] = useSession()
   const { review } = useServer().data ?? {}
   const [showsText, setShowsText] = useState(false)
-  const write = useWrite(files?.commands ?? [])
-  const problem = write.error?.message ?? writeProblem
+  const write = useWrite()
+  const problem = useWriteError() ?? writeProblem
   const count = pluralize(changedFiles, 'file')
   const nextStep =
     status === 'ready' ? 'Commit them, and then apply them.' : 'Do not apply them until the review is READY.'

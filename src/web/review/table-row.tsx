@@ -4,10 +4,10 @@ import { Link } from 'wouter'
 import { joinWithLimit } from '#base/text'
 import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
 import type { InboxCard } from '#query/inbox/list-cards'
+import { isChosen, type UncheckedDecisions } from '#query/inbox/review-session'
 import { RowButtons, RowEffect, RowRisks } from './answer-buttons'
 import { DayStrip, printDate } from './day-strip'
 import { Marks } from './marks'
-import { isChosen, type UncheckedDecisions } from './session'
 
 export type Column = 'Name' | 'Days' | 'First seen' | 'Addresses' | 'Declared'
 

@@ -5,27 +5,27 @@ import {
   type UseMutationResult,
   type UseQueryResult,
   useMutation,
+  useMutationState,
   useQuery,
 } from '@tanstack/react-query'
+import { useLayoutEffect } from 'react'
 import { type ConnectionChange, patternOfConnection } from '#query/inbox/access/access-change'
 import type { ChangePreview } from '#query/inbox/access/preview-change'
 import type { AccessQuestion, OpenAccess } from '#query/inbox/describe-access'
 import type { Refusal, SessionDecision } from '#query/inbox/prove-session'
+import {
+  type ReviewSession,
+  roundsOf,
+  type WordedDecision,
+  withOwnRound,
+  withRefusal,
+} from '#query/inbox/review-session'
 import type { CheckoutScreen } from '#query/inbox/unwritable-screen'
 import type { ClusterReviewRequest, ReviewFilesRecord, WrittenFiles } from '#wire/cluster-review-record'
 import { ApiError, api, bodyOf } from '../api/client'
 import type { TimeRange } from '../shell/use-url'
 import type { LoadedFiles } from './load-files'
-import {
-  type BrowserSession,
-  checkedOf,
-  stepsOf,
-  type WordedDecision,
-  withOwnRound,
-  withoutDecisions,
-  withRefusal,
-} from './session'
-import { type SessionStore, useSession } from './session-store'
+import { type SessionStore, type TabSession, useSession } from './session-store'
 
 export type Screen = CheckoutScreen & { readonly readAt: string }
 
@@ -34,17 +34,11 @@ type Rounds = readonly (readonly SessionDecision[])[]
 /** A broker reads its record again after this time. */
 const staleTime = 5 * 60_000
 
-function roundsOf(session: BrowserSession): Rounds {
-  return checkedOf(session).map((round) =>
-    round.map(({ verb, id, reason, except, saw, sawLines }) => ({ verb, id, reason, except, saw, sawLines })),
-  )
-}
-
-function keyOf(session: BrowserSession, rounds = roundsOf(session)): readonly unknown[] {
+function keyOf(session: TabSession, rounds = roundsOf(session)): readonly unknown[] {
   return [session.generation, session.start, session.direction, rounds]
 }
 
-function requestOf(store: SessionStore, session: BrowserSession, rounds = roundsOf(session)): ClusterReviewRequest {
+function requestOf(store: SessionStore, session: ReviewSession, rounds = roundsOf(session)): ClusterReviewRequest {
   return { ...store.files(), start: session.start, direction: session.direction, rounds } as ClusterReviewRequest
 }
 
@@ -61,23 +55,29 @@ export function useScreen(): UseQueryResult<Screen> {
   const [session, store] = useSession()
   const key = keyOf(session)
   const listsUsual = session.listsUsual === true
-  return useQuery({
+  const query = useQuery({
     queryKey: ['review-screen', key, listsUsual],
     async queryFn() {
       const result = await readScreen({ ...requestOf(store, session), listsUsual })
-      if (!('message' in result)) {
-        const { linesDigest } = result
-        if (linesDigest !== store.session().linesDigest) store.update((current) => ({ ...current, linesDigest }))
-        return result
-      }
-      if (JSON.stringify(keyOf(store.session())) === JSON.stringify(key))
-        store.update((current) => withRefusal(current, result))
+      if (!('message' in result)) return result
+      // The refusal has the position of its decision, which only these rounds and these files give a meaning.
+      const isAsked = (current: ReviewSession): boolean =>
+        JSON.stringify(
+          keyOf({ ...store.session(), start: current.start, direction: current.direction }, roundsOf(current)),
+        ) === JSON.stringify(key)
+      store.update((current) => (isAsked(current) ? withRefusal(current, result) : current))
       throw new ApiError(400, result.message)
     },
+    enabled: session.isLoaded,
     placeholderData: keepPreviousData,
     staleTime,
     gcTime: staleTime,
   })
+  const linesDigest = query.data?.linesDigest
+  useLayoutEffect(() => {
+    if (linesDigest !== undefined) store.seeLines(linesDigest)
+  }, [linesDigest, store])
+  return query
 }
 
 /** The review as it would be if the user allowed the usual connections next. It is null if that would be refused. */
@@ -163,27 +163,34 @@ export function useChangePreview(
 export function useRefresh(): UseMutationResult<unknown, Error, void> {
   const [session, store] = useSession()
   return useMutation({
+    mutationKey: ['review-disk', 'read'],
     mutationFn: () => readScreen({ ...requestOf(store, session), isFresh: true }),
     // If the record cannot be read, the server keeps the last one, and still reads the files again.
-    onSettled: (_, error) =>
-      store.update((current) => ({ ...current, readProblem: error?.message, generation: current.generation + 1 })),
+    onSettled: (_, error) => store.sync().then(() => store.refresh(error?.message)),
   })
 }
 
-/**
- * Returns the request that writes the files.
- * `commands` are kept for the summary, because the server forgets the decisions that it has written.
- */
-export function useWrite(commands: readonly string[]): UseMutationResult<WrittenFiles, Error, void> {
+/** Returns the request that writes the files. The server then takes the written decisions out of the session. */
+export function useWrite(): UseMutationResult<WrittenFiles, Error, void> {
   const [session, store] = useSession()
   return useMutation({
-    mutationFn: () => bodyOf(api.POST('/api/v1/cluster-review/write', { body: requestOf(store, session) })),
-    onSuccess: ({ written }) =>
-      store.update((current) => ({
-        ...withoutDecisions(current),
-        written: { paths: written, commands, answers: stepsOf(current).length },
-      })),
+    mutationKey: ['review-disk', 'write'],
+    async mutationFn() {
+      const body = { ...requestOf(store, session), generation: session.filesGeneration }
+      await store.sync()
+      return bodyOf(api.POST('/api/v1/cluster-review/write', { body }))
+    },
+    onSettled: store.sync,
   })
+}
+
+/** Returns why the last write failed, until the next write or read. The error outlasts its summary, which new files replace. */
+export function useWriteError(): string | undefined {
+  const errors = useMutationState({
+    filters: { mutationKey: ['review-disk'] },
+    select: ({ options, state }) => (options.mutationKey?.[1] === 'write' ? state.error?.message : undefined),
+  })
+  return errors.at(-1)
 }
 
 /** Throws if the server cannot review these files. */

@@ -4,13 +4,13 @@ import type { ReactNode } from 'react'
 import { Link } from 'wouter'
 import { pluralize } from '#base/text'
 import type { WaitingTeam } from '#query/inbox/list-teams'
+import { chosenOf, pendingOf, stepsOf, toggleRow } from '#query/inbox/review-session'
 import { CopyButton } from '../parts/copy-button'
 import { Notice } from '../parts/states'
 import { useUrl } from '../shell/use-url'
 import { RowButtons, RowEffect } from './answer-buttons'
 import { DayStrip, printDate } from './day-strip'
 import { FilesNotice, PendingNotice, RefusalNotices, ReviewFrame } from './review-frame'
-import { chosenOf, pendingOf, stepsOf, withRowToggled } from './session'
 import { useSession } from './session-store'
 import type { Screen } from './use-review'
 
@@ -108,7 +108,7 @@ function Team({ team, canDecide }: { readonly team: WaitingTeam; readonly canDec
                 <RowButtons
                   answers={row.answers}
                   chosen={chosen}
-                  choose={canDecide ? (answer) => store.update((one) => withRowToggled(one, row, answer)) : undefined}
+                  choose={canDecide ? (answer) => store.update(toggleRow(chosen, row, answer)) : undefined}
                 />
                 <RowEffect row={row} chosen={chosen} isBrief={false} />
               </td>

@@ -1,9 +1,9 @@
-/** The three ways in which the page of a workload changes a connection, and the decisions that make each. */
+/** The ways in which the page of a workload changes a connection, and the decisions that make each. */
 
 import type { GivenDecision } from '#query/review/given-decisions'
 import { wordOfLine } from '#query/review/line-word'
 
-export const accessActions = ['allow', 'block', 'remove'] as const
+export const accessActions = ['allow', 'block', 'remove', 'unblock'] as const
 
 export type AccessAction = (typeof accessActions)[number]
 
@@ -21,7 +21,8 @@ export function titleOfConnection({ client, server, ports }: Connection): string
 }
 
 /**
- * Returns the decisions that make a change. Allow and Block are `policy allow` and `policy block`, and Remove is `--remove`.
+ * Returns the decisions that make a change. Allow, Block and Unblock are `policy allow`, `policy block` and `policy remove`.
+ * Remove is `--remove`.
  * Those commands need the policies in the files. `asked` is set if the review still has to write them, or asks about this
  * connection. It has the ids of those connections, and the change is then an answer of the review.
  */
@@ -30,7 +31,10 @@ export function decisionsOfChange(
   asked: readonly string[] | undefined,
 ): readonly GivenDecision[] {
   const pattern = patternOfConnection(change)
-  if (change.action === 'remove') return [{ verb: 'remove', id: pattern }]
+  if (change.action === 'unblock') return [{ verb: 'remove', id: wordOfLine(pattern) }]
+  // A line that allows every port says so.
+  if (change.action === 'remove')
+    return [{ verb: 'remove', id: patternOfConnection({ ...change, ports: change.ports || '*' }) }]
   const verb = change.action === 'allow' ? 'allow' : 'deny'
   if (asked !== undefined && asked.length > 0) return asked.map((id) => ({ verb, id }))
   return [{ verb, id: asked !== undefined && verb === 'allow' ? pattern : wordOfLine(pattern) }]

@@ -1,9 +1,10 @@
-/** What a person can do in the browser about a guarantee that the files violate. */
+/** What a person can do in the browser about a guarantee that the files violate, or that forbids a connection. */
 
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { judgeGuarantee, statesOfReview } from '#policies/assessment/judge-guarantees'
 import { idOfNeed } from '#policies/decisions/ids'
 import { isDeclared, isRecorded } from '#policies/needs/need'
+import { parsePattern } from '#policies/patterns/parse-pattern'
 import { isWithinPattern } from '#policies/patterns/pattern-scope'
 import { needsOfStep, patternEndOf, patternPortsOf } from '#policies/review/allowed-steps'
 import type { QuestionItem } from '#policies/review/questions/question'
@@ -25,6 +26,20 @@ export type Violation = {
   readonly openNamespaces: readonly string[]
   /** The lines that state the guarantee. */
   readonly places: readonly string[]
+}
+
+/** A connection of a question that can be allowed only once it is an exception to `guarantee`. */
+export type OfferedException = { readonly guarantee: string; readonly connection: Connection }
+
+export function offerExceptions(items: readonly QuestionItem[]): readonly OfferedException[] {
+  const offers = items
+    .flatMap(({ facts }) => facts)
+    .flatMap((fact) => {
+      if (fact.kind !== 'against-guarantee' && fact.kind !== 'new-pod-against-guarantee') return []
+      if (fact.exception === null) return []
+      return { guarantee: fact.guarantee, connection: connectionOf(parsePattern(fact.exception, 'an exception')) }
+    })
+  return [...new Map(offers.map((offer) => [JSON.stringify(offer), offer])).values()]
 }
 
 export function describeViolation(assessment: ClusterAssessment, item: QuestionItem | undefined): Violation | null {

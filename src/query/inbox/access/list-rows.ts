@@ -19,6 +19,7 @@ import { isDeclared, isRecorded, type Need, type Side } from '#policies/needs/ne
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { type Pattern, type PatternEnd, printEnd, printPorts } from '#policies/patterns/pattern'
 import { everyPort, intersectPorts, singlePort, subtractPorts, unitePorts } from '#policies/patterns/port-sets'
+import { whyUnwritable } from '#policies/plans/choose-patterns'
 import type { PathStep } from '#policies/reach/find-paths'
 import { isSingleAddress } from '#policies/reach/population'
 import type { PodOwner } from '#policies/record/pod-owners'
@@ -115,7 +116,7 @@ function allowedRow(setting: RowSetting, step: PathStep, ports: PortRanges, line
   const isStillOpen = isOnePeer && needs?.some((need) => isDeniedByUser(assessment, need)) === true
   // Without cluster DNS, a pod can call nothing by name.
   const isChangeable = connection !== null && under === 'files' && !allowing.some(({ by }) => by === 'platform')
-  const offers: Record<AccessAction, boolean> = {
+  const offers = {
     allow: isWaiting,
     block: !isStillOpen,
     remove: rules.some(({ isEditable }) => isEditable),
@@ -209,19 +210,24 @@ function blockedRows(setting: RowSetting, denials: readonly AccessLine[]): reado
     const patternPorts = patternPortsOf(ports)
     const connection = { client, server, ports: patternPorts ? printPorts(patternPorts) : '' }
     // The title of a line with several peers is no pattern.
-    const isPattern = undefinedOnError(() => parsePattern(patternOfConnection(connection), 'a line')) !== undefined
+    const pattern = undefinedOnError(() => parsePattern(patternOfConnection(connection), 'a line'))
+    // If no rule can name the peer, the review offers its addresses once the denial is gone.
+    const canAllow =
+      pattern !== undefined && (pattern.ports === undefined || whyUnwritable(assessment, pattern) === undefined)
+    const others = [...new Set(endsAt(line, side).map(titleOfEnd))].filter((title) => !peer.includes(title))
+    const addresses = workload === undefined && others.length > 0 ? [`It also blocks ${joinWithLimit(others, 3)}.`] : []
     return {
       state: 'blocked',
       peer,
       workload: workload?.key ?? null,
       ports: wordPorts(ports) || printAccessPorts(line.ports),
-      why: [...wordLine(decisions, line), ...wordDeclarations(needs)],
+      why: [...wordLine(decisions, line), ...addresses, ...wordDeclarations(needs)],
       // A line for a range or for many pods can have flows under other names.
       ...wordUse(needs.length > 0 || workload !== undefined ? needs : undefined),
       rules: [],
-      connection: isPattern ? connection : null,
+      connection: pattern ? connection : null,
       ids: [],
-      actions: isPattern ? ['allow'] : [],
+      actions: pattern ? [...(canAllow ? (['allow'] as const) : []), 'unblock'] : [],
     }
   })
 }

@@ -19,8 +19,9 @@ import { needsOfStep, pathsAround, titleAt } from '#policies/review/allowed-step
 import { type ClusterReview, shownReportsOf } from '#policies/review/review-cluster'
 import { counted, firstLines } from '#policies/words/phrases'
 import { isBlocking } from '#wire/review-sections'
-import type { AccessAction } from './access-change'
-import { wordDeclarations, wordPorts } from './list-rows'
+import type { Refusal } from '../prove-session'
+import type { AccessAction, Connection } from './access-change'
+import { connectionOf, wordDeclarations, wordPorts } from './list-rows'
 
 export type ChangeQuestion = { readonly action: AccessAction; readonly pattern: Pattern }
 
@@ -29,6 +30,8 @@ export type ChangePreview = {
   readonly traffic: readonly string[]
   /** Why the change cannot be made. The fields below are then empty. */
   readonly refusal: string | null
+  /** The connection of a wider line, which the user can remove instead. */
+  readonly wider: Connection | null
   /** The connections outside the pattern that gain or lose access. */
   readonly others: readonly string[]
   /** The files that the change edits. */
@@ -39,10 +42,10 @@ export type ChangePreview = {
 
 const maxOthers = 8
 
-/** `after` is the review with the change, or the message with which it was refused. */
+/** `after` is the review with the change, or its refusal. */
 export function previewChange(
   before: ClusterReview,
-  after: ClusterReview | string,
+  after: ClusterReview | Refusal,
   question: ChangeQuestion,
 ): ChangePreview {
   const { assessment } = before.outcome
@@ -50,10 +53,14 @@ export function previewChange(
     (need) => (isRecorded(need) || isDeclared(need)) && overlapsNeed(assessment, question.pattern, need),
   )
   const traffic = wordTraffic(needs)
-  if (typeof after === 'string') return { traffic, refusal: after, others: [], files: [], warnings: [] }
+  if ('message' in after) {
+    const wider = after.wider === undefined ? null : connectionOf(after.wider)
+    return { traffic, refusal: after.message, wider, others: [], files: [], warnings: [] }
+  }
   return {
     traffic,
     refusal: null,
+    wider: null,
     others: firstLines(wordOthers(assessment, after, question.pattern), maxOthers),
     files: [...after.paths].flatMap(([namespace, paths]) =>
       [...paths].map((path) => viewOf(after.outcome.assessment, namespace).root + path),
@@ -76,6 +83,8 @@ function wordTraffic(needs: readonly Need[]): readonly string[] {
 /** Says if the files do not end up doing what the user has chosen. */
 function wordShortfall(after: ClusterReview, { action, pattern }: ChangeQuestion): readonly string[] {
   if (after.paths.size === 0) return ['No file changes, because the files have this decision already.']
+  // Without its denial, a connection works or fails as the other lines say.
+  if (action === 'unblock') return []
   const example = findExample(populationOf(after.outcome.assessment), { pattern, exceptions: [] })
   if (action === 'allow') return example.kind === 'none' ? ['The policies still deny the connection afterwards.'] : []
   if (example.kind === 'allowed')

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest'
 import {
-  type BrowserSession,
   checkedOf,
   emptySession,
   pendingOf,
+  type ReviewSession,
   type WordedDecision,
   withAllChecked,
   withDecision,
   withoutDecision,
   withRefusal,
-} from './session'
+} from './review-session'
 
 const about = (id: string, verb: WordedDecision['verb'] = 'allow'): WordedDecision => ({
   verb,
@@ -18,9 +18,9 @@ const about = (id: string, verb: WordedDecision['verb'] = 'allow'): WordedDecisi
   title: id,
   text: verb,
 })
-const decide = (session: BrowserSession, ...ids: string[]) =>
+const decide = (session: ReviewSession, ...ids: string[]) =>
   ids.reduce((all, id) => withDecision(all, about(id)), session)
-const roundsOf = (session: BrowserSession) => checkedOf(session).map((round) => round.map(({ id }) => id))
+const roundsOf = (session: ReviewSession) => checkedOf(session).map((round) => round.map(({ id }) => id))
 const twoRounds = withAllChecked(decide(withAllChecked(decide(emptySession, 'a', 'b')), 'c'))
 
 test('a decision waits for the check, and each check is one round', () => {

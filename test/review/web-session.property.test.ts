@@ -1,0 +1,188 @@
+/** Random sequences of answers, undos, restarts and commands, in two tabs of `policy review --web`, against a list of the answers. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { serveReview } from '#cli/policy/review-in-browser'
+import { decisionsOfChange } from '#query/inbox/access/access-change'
+import {
+  pendingOf,
+  roundsOf,
+  type SessionChange,
+  withAllChecked,
+  withOwnRound,
+  withoutDecision,
+  withRefusal,
+} from '#query/inbox/review-session'
+import { openSharedSession } from '../../src/web/review/shared-session'
+import { quietIo } from '../support/run-words'
+import { statedCluster } from '../support/stated-cluster'
+
+const seed = Number(process.env.PORTOLAN_SEED ?? 1)
+const numRuns = 12 * Number(process.env.PORTOLAN_FUZZ_FACTOR ?? 1)
+const state = mkdtempSync(join(tmpdir(), 'portolan-web-session-'))
+beforeAll(() => void vi.stubEnv('XDG_STATE_HOME', state))
+afterAll(() => {
+  vi.unstubAllEnvs()
+  rmSync(state, { recursive: true })
+})
+
+const clients = ['shop/web', 'shop/job', 'shop/mail']
+const tab = fc.constantFrom(0, 1)
+const change = { client: fc.constantFrom(...clients), action: fc.constantFrom('allow', 'block') }
+const step = fc.oneof(
+  { weight: 5, arbitrary: fc.record({ kind: fc.constant('answer'), tab, ...change }) },
+  { weight: 3, arbitrary: fc.record({ kind: fc.constant('command'), ...change }) },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('write'), tab }) },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('look'), tab }) },
+  fc.record({ kind: fc.constant('undo'), tab }),
+  fc.record({ kind: fc.constant('scope'), tab, start: fc.constantFrom(['all'], ['shop']) }),
+  fc.record({ kind: fc.constant('restart'), client: change.client }),
+)
+
+type Step = typeof step extends fc.Arbitrary<infer Value> ? Value : never
+type Cluster = ReturnType<typeof statedCluster>
+
+/** `saw` has the lines of the screen on which the user gave it. */
+type Answer = { readonly number: string; readonly client: string; readonly action: string; readonly saw: string[] }
+
+/** Each line has a reason of its own, so a line that was replaced differs from the earlier one. */
+function linesOf(cluster: Cluster): string[] {
+  return cluster.read('policies/shop/portolan-access.txt').match(/^(allow|deny) .* -> shop\/db:8080.*/gm) ?? []
+}
+
+async function start(cluster: Cluster) {
+  const flags = {
+    from: [cluster.path('cluster.yaml')],
+    flows: [cluster.path('flows.jsonl')],
+    web: true,
+    output: 'text',
+  }
+  const server = await serveReview(quietIo, cluster.path('policies'), flags, 'portolan policy review')
+  const { origin, hash } = new URL(server.url)
+  const post = async (path: string, body: object) => {
+    const headers = { authorization: `Bearer ${hash.replace('#token=', '')}`, 'content-type': 'application/json' }
+    const response = await fetch(origin + path, { method: 'POST', headers, body: JSON.stringify(body) })
+    const reply = await response.json()
+    if (!response.ok) throw new Error(reply.detail)
+    return reply
+  }
+  const tabs = [0, 1].map(() => ({ shared: openSharedSession(post, () => {}), linesDigest: '', saw: [] as string[] }))
+  return { stop: server.stop, post, tabs }
+}
+
+async function play(steps: readonly Step[]): Promise<void> {
+  const cluster = statedCluster({
+    workloads: [...clients, 'shop/api', 'shop/db'],
+    calls: [['shop/api', 'shop/api', 8080]],
+  })
+  await cluster.close()
+  let run = await start(cluster)
+  let answers: readonly Answer[] = []
+  let scope: readonly string[] | undefined
+  const keptOf = (at: number) => run.tabs[at].shared.state().kept
+  const requestOf = (at: number) => ({ start: keptOf(at).session.start, rounds: roundsOf(keptOf(at).session) })
+  const update = (at: number, next: SessionChange) => {
+    const { shared, linesDigest } = run.tabs[at]
+    return shared.change((session) => next({ ...session, linesDigest }))
+  }
+  /** Does what the summary does: it checks all answers, and takes back each one that is refused. */
+  const look = async (at: number): Promise<void> => {
+    await run.tabs[at].shared.sync()
+    if (pendingOf(keptOf(at).session).length > 0) await update(at, withAllChecked)
+    const request = requestOf(at)
+    const { screen, refusal } = await run.post('/api/v1/cluster-review', request)
+    if (screen !== undefined)
+      return void Object.assign(run.tabs[at], { linesDigest: screen.linesDigest, saw: linesOf(cluster) })
+    const { reason } = request.rounds[refusal.round][refusal.index]
+    const refused = answers.find(({ number }) => number === reason)
+    expect(refused.saw, `${refusal.message}, although the files are as the user saw them`).not.toEqual(linesOf(cluster))
+    await update(at, (session) => withRefusal(session, refusal))
+    expect(keptOf(at).session.refused.map(({ decision }) => decision.reason)).toContain(reason)
+    answers = answers.filter((one) => one !== refused)
+    return look(at)
+  }
+  const answer = (at: number, number: string, client: string, action: 'allow' | 'block') => {
+    const made = { client, server: 'shop/db', ports: '8080', action }
+    const decisions = decisionsOfChange(made, undefined).map((one) => ({ ...one, reason: number, title: '', text: '' }))
+    return update(at, (session) => withOwnRound(session, decisions))
+  }
+  const write = async (at: number): Promise<void> => {
+    const { session, generation } = keptOf(at)
+    const request = { ...requestOf(at), generation }
+    const numbers = request.rounds.flat().map(({ reason }) => reason)
+    const before = linesOf(cluster)
+    // A tab offers the button only with a summary of its own answers, which may be outdated by now.
+    if (pendingOf(session).length > 0 || numbers.some((one) => !answers.some(({ number }) => number === one))) return
+    const isWritten = await run.post('/api/v1/cluster-review/write', request).then(
+      () => true,
+      () => false,
+    )
+    const after = linesOf(cluster)
+    if (!isWritten) return expect(after).toEqual(before)
+    const written = answers.filter(({ number }) => numbers.includes(number))
+    for (const line of before.filter((one) => !after.includes(one))) {
+      const { saw } = written.findLast(({ client }) => line.includes(client)) ?? { saw: [] }
+      // Only its reason differs if the line is still there.
+      const isKept = after.some((one) => one.split(' |')[0] === line.split(' |')[0])
+      if (!isKept) expect(saw.map((one) => one.split(' |')[0])).toContain(line.split(' |')[0])
+    }
+    for (const client of clients) {
+      const { action } = written.findLast((one) => one.client === client) ?? {}
+      const verbs = after.filter((line) => line.includes(client)).map((line) => line.split(' ')[0])
+      if (action !== undefined) expect(verbs).toEqual([action === 'allow' ? 'allow' : 'deny'])
+    }
+    answers = answers.filter((one) => !written.includes(one))
+    await look(at)
+  }
+  const restart = async (client: string): Promise<void> => {
+    await run.stop()
+    await answer(0, 'unsent', client, 'allow')
+    expect(run.tabs[0].shared.state().hasDropped).toBe(true)
+    expect(keptOf(0).session.decisions.map(({ reason }) => reason)).not.toContain('unsent')
+    run = await start(cluster)
+    await run.tabs[0].shared.sync()
+    expect(keptOf(0).hasOffer).toBe(answers.length > 0)
+    if (answers.length > 0) await run.tabs[0].shared.call('resume')
+    else scope = undefined
+    await look(0)
+    await look(1)
+  }
+  try {
+    await look(0)
+    await look(1)
+    for (const [at, one] of steps.entries()) {
+      const number = `step ${at}`
+      if (one.kind === 'answer') {
+        answers = [...answers, { ...one, number, saw: run.tabs[one.tab].saw }]
+        await answer(one.tab, number, one.client, one.action)
+      } else if (one.kind === 'undo') {
+        const undone = keptOf(one.tab).session.decisions.slice(-1)
+        answers = answers.filter(({ number }) => number !== undone[0]?.reason)
+        await update(one.tab, (session) => withAllChecked(undone.reduce(withoutDecision, session)))
+      } else if (one.kind === 'scope') {
+        scope = one.start
+        await update(one.tab, (session) => ({ ...session, start: one.start }))
+      } else if (one.kind === 'command') {
+        const words = [one.client, 'shop/db:8080', './policies', '--from', './cluster.yaml', '--reason', number]
+        expect(await cluster.run('policy', one.action, ...words)).toMatchObject({ code: 0 })
+      } else if (one.kind === 'restart') await restart(one.client)
+      else await (one.kind === 'write' ? write : look)(one.tab)
+      // A third tab, so that the two others stay outdated.
+      const { session } = await run.post('/api/v1/cluster-review/session/read', {})
+      expect(session.decisions.map(({ reason }) => reason).sort()).toEqual(answers.map(({ number }) => number).sort())
+      expect(session.start).toEqual(scope)
+    }
+  } finally {
+    await run.stop()
+  }
+}
+
+test('no answer is lost, and no line that the user has not seen is deleted', { timeout: 3_600_000 }, async () => {
+  await fc.assert(fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 30, size: 'max' }), play), {
+    seed,
+    numRuns,
+    endOnFailure: true,
+  })
+})
