@@ -16,6 +16,7 @@ import type { App } from './app'
 import { type AccessGuard, isAuthorized, recheckWhileOpen } from './auth/access'
 import { addAllowedOrigins } from './auth/allow-origins'
 import { type Certificate, watchCertificate } from './auth/certificate'
+import { sendMissingPage } from './http/send-missing-page'
 import { sendError, sendProblem } from './http/send-problem'
 import type { Logger } from './log'
 import type { Metrics } from './metrics'
@@ -143,8 +144,9 @@ async function limitRate(app: App, { requestsPerMinute }: Settings): Promise<voi
     })
   }
   app.setNotFoundHandler(requestsPerMinute > 0 ? { preHandler: app.rateLimit() } : {}, (request, reply) => {
-    const [path] = request.url.split('?')
-    sendProblem(reply, 'not-found', `${request.method} ${path} is not a route; see /docs`)
+    const [path = ''] = request.url.split('?')
+    if (request.method === 'GET' && request.headers.accept?.startsWith('text/html')) return sendMissingPage(reply, path)
+    return sendProblem(reply, 'not-found', `${request.method} ${path} is not a route; see /docs`)
   })
 }
 

@@ -136,6 +136,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
         version: options.version,
         objects: options.objects,
         isSample: options.isSample,
+        isReadOnly: options.isReadOnly,
         defaultUpload: options.defaultUpload,
         answers: options.answers,
         analysis: startAnalysis(limits),

@@ -1,7 +1,7 @@
 /** The traffic of some dependencies over time and for each backend. */
 import { groupBy } from '#base/group-by'
 import { countOf, isHandshakeFailure, type Tally } from './assess-health'
-import { type AssessedDependency, type BackendHealth, serverOf } from './dependency-health'
+import { type BackendHealth, type DependencyHealth, serverOf } from './dependency-health'
 import type { StoredFlow } from './flow'
 import { type FlowHistory, failuresOf, openedOf, wholeDayHistory } from './flow-history'
 import { addSignals, type FlowSignals } from './flow-signals'
@@ -50,10 +50,10 @@ export function bucketsOf(histories: readonly FlowHistory[], end: Instant): read
 
 /** With trouble, the counts are those of its latest run. Otherwise they are those of the flows. */
 export function backendsOf(
-  troubled: readonly AssessedDependency[],
+  trouble: Pick<DependencyHealth, 'backends'> | undefined,
   flows: readonly StoredFlow[],
 ): readonly BackendHealth[] {
-  const parts = troubled.length > 0 ? troubled.flatMap(({ health }) => health.backends) : backendsOfFlows(flows)
+  const parts = trouble?.backends ?? backendsOfFlows(flows)
   return [...groupBy(parts, ({ address }) => address).values()]
     .map((same) => ({
       ...same[0],

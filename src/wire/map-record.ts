@@ -22,6 +22,7 @@ export const ServerRecord = Type.Object({
     }),
   ),
   reviewCommand: Type.Optional(Type.String({ description: 'For a checkout, the command with its scope' })),
+  mayAudit: Type.Optional(Type.Boolean({ description: 'Whether the caller may start and stop audits' })),
   keepsAnswers: Type.Optional(
     Type.Boolean({
       description: 'For the broker of portolan record: it saves the answers for the review that follows',

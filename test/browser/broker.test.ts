@@ -3,6 +3,8 @@ import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, expect } from 'vitest'
+import { Failure } from '#base/failure'
+import type { ClusterClient } from '#sources/cluster/client'
 import { openBroker, type TestBroker } from '../broker/running-broker'
 import { button, details, downloaded, edgesOf, link, patiently, test, textOf, withBrowser } from './steps'
 
@@ -11,6 +13,17 @@ const token = 'read-token-for-the-browser-tests'
 const prefix = '/tools/portolan'
 let broker: TestBroker
 let url: string
+
+/** An API server that knows one user, who may list the pods of one namespace. */
+const authCluster = {
+  signal: AbortSignal.abort(),
+  async create(path: string, { spec }) {
+    if (spec.token === 'unreviewable') throw new Failure('cluster.unreachable', 'https://10.0.0.1:6443 is unreachable')
+    if (path.endsWith('tokenreviews'))
+      return { status: { authenticated: spec.token === 'developer', user: { username: 'dev' } } }
+    return { status: { allowed: spec.resourceAttributes.namespace === 'team' } }
+  },
+} as unknown as ClusterClient
 
 const proxy = createServer((incoming, outgoing) => {
   if (!incoming.url?.startsWith(`${prefix}/`)) return void outgoing.writeHead(404).end()
@@ -26,7 +39,7 @@ const proxy = createServer((incoming, outgoing) => {
 })
 
 beforeAll(async () => {
-  broker = await openBroker({ tokens: [{ source: 'test', value: token, scopes: ['read'] }] })
+  broker = await openBroker({ authCluster, tokens: [{ source: 'test', value: token, scopes: ['read'] }] })
   await once(proxy.listen(0, '127.0.0.1'), 'listening')
   url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}${prefix}`
 })
@@ -164,7 +177,7 @@ test('an export has what the screen shows', async () => {
 
 test('an invalid filter and missing cluster objects are explained', async () => {
   const { page } = await signIn('/?port=http')
-  await textOf(page.getByRole('alert')).toContain('query.port')
+  await textOf(page.getByRole('alert')).toContain('The value of “port” must')
   await link(page, /^Problems/).click()
   await textOf(page.getByRole('main')).toContain('--watch-cluster')
 })
@@ -180,4 +193,46 @@ test('pages have a strict Content-Security-Policy, and a missing asset is a 404'
   expect(policy).toContain("default-src 'none'")
   expect(policy).not.toContain('unsafe')
   expect((await broker.get('/assets/missing.js')).status).toBe(404)
+})
+
+test('a token for one namespace is offered only what it may use', async () => {
+  await record('team', ['own-pod'])
+  await broker.store.passes.foldEdges(broker.clock.now())
+  const { page } = await signIn('/map', 'developer')
+  const forbidden: string[] = []
+  page.on('response', (response) => response.status() === 403 && forbidden.push(response.url()))
+  await button(page, /own-pod to /).click()
+  await link(details(page), 'Flow records').waitFor()
+  expect(await link(page, 'Explain').count()).toBe(0)
+  await link(details(page), 'Flow records').click()
+  await page.locator('.flow .w-time').click()
+  expect(await button(page, 'Details').count()).toBe(0)
+  await link(page, /^Problems/).click()
+  await textOf(page.getByRole('main')).toContain('This token reads only some namespaces')
+  expect(await button(page, 'Explain').count()).toBe(0)
+  await link(page, 'Review').click()
+  await textOf(page.getByRole('main')).toContain('portolan policy review')
+  expect(forbidden).toEqual([])
+})
+
+test('a failed sign-in does not show the address of the API server', async () => {
+  const { page } = await signIn('/', 'unreviewable')
+  await textOf(page.getByRole('alert')).toContain('could not review the token')
+  expect(await page.locator('body').textContent()).not.toContain('10.0.0.1')
+  expect(broker.log()).toContain('10.0.0.1:6443')
+})
+
+test('signing out asks before it deletes the drafts of the tab', async () => {
+  const { page } = await signIn('/')
+  await page.evaluate(`sessionStorage.setItem('portolan-draft:db.yaml', 'kind: NetworkPolicy')`)
+  await button(page, 'Sign out').click()
+  await button(page, 'Delete them and sign out').click()
+  await page.getByLabel('Token').waitFor()
+  expect(await page.evaluate('sessionStorage.length')).toBe(0)
+})
+
+test('an unknown path links to the home page, also under a prefix', async () => {
+  const { page } = await open(`${url}/no/such/page`)
+  await link(page, 'Open Portolan').click()
+  await page.getByLabel('Token').waitFor()
 })

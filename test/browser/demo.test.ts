@@ -242,7 +242,10 @@ test('Build policy drafts a policy, and the rule list, YAML and denied flows upd
   await page.keyboard.insertText('\n[')
   await textOf(impact(page)).toContain('The policy is not valid')
 
+  await page.getByLabel('Declared dependencies').click()
+  await link(page, 'Return to the edited draft').click()
   await button(page, 'Discard edits').click()
+  await button(page, 'Yes').click()
   await button(page, 'Diff with current').click()
   await textOf(page.getByRole('region', { name: 'Diff' })).toMatch(/^- +app: web$/m)
   await textOf(page.getByRole('region', { name: 'Access changes' })).toMatch(
@@ -275,10 +278,36 @@ test('audit mode reports a new flow that the draft would deny', async () => {
   await page.getByLabel('Merge rules').selectOption('namespace')
   await textOf(page.getByRole('region', { name: 'Audit mode' })).toContain('Another version of this policy')
   expect(await page.getByRole('region', { name: 'Audit mode' }).textContent()).not.toContain('would be denied')
+  const other = (await open(page.url())).page
+  await link(other, 'Show that version').click()
+  await other.getByText('The audited version').click()
+  await textOf(other.getByRole('region', { name: /^Audit of NetworkPolicy shop\// })).toMatch(
+    /would be denied.*catalog.*podSelector/s,
+  )
+  await button(page, 'Audit this version').click()
+  await button(page, 'No').click()
   await button(page, 'Stop').click()
   await textOf(page.getByRole('alert')).toContain('lose its results?')
   await button(page, 'Yes').click()
   await button(page, 'Start in audit mode').waitFor()
+})
+
+test('the loaded settings name the teams, and the download is unpacked over the directory', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-review-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  writeFileSync(join(directory, '.portolan.yaml'), 'ownerLabel: app\n')
+  const { page } = await open(`${demo.url}/review`)
+  await button(page, 'Scope').click()
+  await page.getByLabel('Load your directory').setInputFiles(directory)
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+  await button(page, 'Scope').click()
+  await page.getByLabel('All, except those of the platform').check()
+  await button(page, 'Use this scope').click()
+  await page.getByLabel('Search the questions').fill('marketing/blog')
+  await textOf(item(page).locator('header')).toContain('Team blog')
+  await answer(page, /^Block/).click()
+  await button(page, 'Summary').click()
+  await textOf(summary(page)).toMatch(/Unpack the archive over your directory.*tar -xzf policies\.tar\.gz/s)
 })
 
 test('an item links to its flows, a usual connection can be blocked, and an old link opens the review', async () => {

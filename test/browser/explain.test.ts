@@ -1,5 +1,6 @@
 /** The problems of the demo, and the page that explains each, in Chromium. */
 import { afterAll, beforeAll, expect } from 'vitest'
+import { runWords } from '../support/run-words'
 import { expectWholeMap } from './legibility'
 import { button, downloaded, link, seriousViolations, startServer, test, textOf, withBrowser } from './steps'
 
@@ -93,4 +94,68 @@ test.each(['observed', 'declared'])('the %s map of the demo opens whole, and nam
   await expectWholeMap(page)
   // Without frames, each card names its namespace.
   expect(await page.locator('.group text, .card text').allTextContents()).toContain('shop')
+})
+
+test('a page has the stages of the command, and counts its connections once', async () => {
+  const { page } = await open(`${demo.url}/path?source=shop/web&target=shop/catalog`)
+  const traffic = page.getByRole('region', { name: 'Recorded traffic' })
+  await traffic.locator('table').waitFor()
+  // One snapshot, because the demo goes on recording.
+  const text = await page.getByRole('main').innerText()
+  const counts = [...new Set(text.match(/\d+ of \d+(?= slow)/g))]
+  expect(counts).toHaveLength(1)
+  const [slow] = counts[0].split(' ')
+  expect(text).toMatch(new RegExp(`w5n9t.*10\\.244\\.2\\.12:8080\\s+${slow}\\s+${slow} \\(100%\\)`))
+
+  const objects = ['--from', 'samples/demo', '--from', 'samples/demo-teams']
+  const { out } = await runWords([
+    'explain',
+    'shop/web',
+    'shop/catalog',
+    '--broker',
+    demo.url,
+    ...objects,
+    '-o',
+    'json',
+  ])
+  const words = { ok: 'OK', warning: 'Degraded', skipped: 'Not checked' }
+  const shown = await page.locator('.stages [role=img]').evaluateAll((all) => all.map((one) => one.ariaLabel))
+  expect(shown).toEqual(JSON.parse(out).verdict.stages.map(({ status }) => words[status]))
+})
+
+test('a pasted error without a client leads to its decision, and Back returns to it', async () => {
+  const { page } = await open(`${demo.url}/path`)
+  const result = textOf(page.getByRole('region', { name: 'Result' }))
+  const paste = async (text: string) => {
+    await page.getByLabel('Target or error text').fill(text)
+    await button(page, 'Explain').click()
+    await result.toContain(text)
+  }
+  await paste('dial tcp 10.96.0.50:5432: i/o timeout')
+  await paste('dial tcp 10.96.0.40:80: i/o timeout')
+  await page.goBack()
+  await result.toMatch(/^Blocked now/)
+  await link(page, 'Decide in Review').click()
+  await textOf(page.getByRole('article', { name: 'Question' })).toContain('analytics/report → shop/db:5432')
+})
+
+test('the summary warns of a job whose call can fail, as the command does', async () => {
+  const { page } = await open(`${demo.url}/review?item=summary`)
+  await textOf(page.getByRole('region', { name: 'Warnings' })).toContain(
+    'shop/db-backup → shop/db:5432 can fail on every run',
+  )
+})
+
+test('the search of the map opens the owners of an IP', async () => {
+  const { page } = await open(`${demo.url}/map`)
+  await page.getByLabel('Search the map').fill('10.244.1.31')
+  await button(page, 'Owners of 10.244.1.31').click()
+  await textOf(page.getByRole('complementary')).toMatch(/analytics\/report.*shop\/db-backup/s)
+})
+
+test('the first page gets its own answer before it asks for the check of the cluster', async () => {
+  const { page, requests } = await open(`${demo.url}/access`)
+  await textOf(link(page, /^Problems/)).toMatch(/5\s+problems/)
+  const paths = requests.map((url) => new URL(url).pathname)
+  expect(paths.indexOf('/api/v1/checks')).toBeGreaterThan(paths.indexOf('/api/v1/cluster-review/access'))
 })

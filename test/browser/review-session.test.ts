@@ -1,6 +1,6 @@
 /** `policy review --web` in Chromium, for the README's shop: no answer is lost, and each refusal has its way out. */
 
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
@@ -47,7 +47,7 @@ async function closedShop() {
     const { url } = await serveReview([directory, ...shop])
     return (await open(`${url.origin}/access?workload=${workload}${url.hash}`)).page
   }
-  return { run, openAccess, read: (name: string) => readTree(directory)[`portolan-${name}.txt`] }
+  return { directory, run, openAccess, read: (name: string) => readTree(directory)[`portolan-${name}.txt`] }
 }
 
 async function stateGuarantee(page: Page, client: string, server: string, ports: string) {
@@ -79,7 +79,7 @@ test('a restart continues the answers in their scope', async () => {
   await button(page, 'Continue').click()
   await progress(page).toMatch(/^1 answered/)
   await answerAll(page)
-  await textOf(summary(page)).toMatch(/^READY .*The egress of shop stays open/s)
+  await textOf(summary(page)).toMatch(/^READY The ingress of shop can be closed/)
 })
 
 test('a page takes no answer while its server is stopped', async () => {
@@ -173,4 +173,46 @@ test('a blocked name shows its address, and can be allowed although no rule can 
   await write(page)
   expect(read('access')).toMatch(/^allow shop\/web -> .*203\.0\.113\.66/m)
   expect(read('access')).not.toMatch(/^deny .*files\.example\.net/m)
+})
+
+test('Access has a row for the calls between replicas, and for a rule whose clients do not exist yet', async () => {
+  const { directory, run, openAccess } = await closedShop()
+  await run('allow', 'shop/db', 'shop/db:5432')
+  writeFileSync(
+    join(directory, 'reports.yaml'),
+    `apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: { name: reports, namespace: shop }
+spec:
+  podSelector: { matchLabels: { app: db } }
+  ingress:
+    - from: [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: reports } } }]
+      ports: [{ port: 5432 }]
+`,
+  )
+  const page = await openAccess('shop/db')
+  await rowsOf(page, 'Ingress').toMatch(/^shop\/db\s+TCP 5432/m)
+  await rowsOf(page, 'Ingress').toMatch(/reports.*5432.*No such pod is in the input.*NetworkPolicy shop\/reports/s)
+})
+
+test('with only ingress, an upload that the review does not judge is not called usual', async () => {
+  const { page } = await open((await serveReview([newDirectory(), ...shop, '--direction', 'ingress'])).review)
+  await textOf(item(page).locator('.other-calls')).toContain('files.example.net')
+  expect(await item(page).locator('.other-calls').textContent()).not.toContain('usual')
+})
+
+test('a team answers with a reason, and learns that only other teams have open items', async () => {
+  const directory = newDirectory()
+  await runWords(['policy', 'review', directory, ...shop, '--allow', 'usual', '--ask', '548c4bc7'])
+  const other = await serveReview([directory, ...shop, '--owner', 'edge'])
+  await textOf(summary((await open(other.review)).page)).toMatch(
+    /^NOT READY Your team has no open question\. .* without --owner/,
+  )
+
+  const { url } = await serveReview([directory, ...shop])
+  const { page } = await open(`${url.origin}/waiting${url.hash}`)
+  await page.getByLabel(/^Reason for the next answer/).fill('not ours')
+  await button(page.getByRole('row', { name: /files\.example\.net/ }), 'Block').click()
+  await link(page, 'See the change').click()
+  await textOf(page.getByRole('region', { name: 'Changed access' })).toMatch(/deny .*files\.example\.net.*not ours/)
 })

@@ -44,6 +44,11 @@ export function createKubernetesAuth(
       if (!byUser.has(identity)) byUser.set(identity, caller)
       known.set(key, caller, { ttl: Math.max(1, Math.floor(byUser.getRemainingTTL(identity))) })
       return caller
+    } catch (error) {
+      // The caller is not signed in, so only the log gets the API server's address and its answer.
+      if (error instanceof Failure)
+        throw new Failure(error.code, 'the Kubernetes API could not review the token; see the broker’s log', error)
+      throw error
     } finally {
       pending.delete(key)
     }

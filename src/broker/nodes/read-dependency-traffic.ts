@@ -8,9 +8,9 @@ import { type Ends, overlapOf } from '#diagnosis/verdict/ends'
 import { isCurrent } from '#flows/assess-health'
 import type { FlowCondition } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
-import { printMicros, printShare } from '#flows/health-text'
-import { backendsOf, bucketsOf, responseMillisOf, signalsOfFlows } from '#flows/summarize-traffic'
-import type { Observation } from '#objects/reports/observation'
+import { printShare } from '#flows/health-text'
+import type { RecordedFailure } from '#flows/recorded-failure'
+import { backendsOf, bucketsOf } from '#flows/summarize-traffic'
 import type { DependencyRecord } from '#wire/dependency-record'
 import type { Broker } from '../broker'
 import { lastFailureOf, readDependencies, withPodPhases } from './read-dependencies'
@@ -19,16 +19,15 @@ import { endsOf } from './read-failures'
 const maxFlows = 5000
 const maxAddresses = 100
 
-export type DependencyTraffic = Pick<DependencyRecord, 'traffic'> & {
-  readonly observations: readonly Observation[]
-  readonly callers: readonly string[]
-}
+export type DependencyTraffic = Pick<DependencyRecord, 'traffic'> & { readonly callers: readonly string[] }
 
+/** `reported` are the failures that the answer cites. Their counts replace those of this later read, so that a page has one result. */
 export async function readDependencyTraffic(
   broker: Broker,
   context: Context,
   selected: Ends,
   range: TrafficFilter,
+  reported: readonly RecordedFailure[],
 ): Promise<DependencyTraffic> {
   const matches = (one: RecordedEnds): boolean =>
     overlapOf(context, selected, connectionsOfRecord(one, 'response')) !== undefined
@@ -48,37 +47,14 @@ export async function readDependencyTraffic(
   const troubled = await Promise.all(current.slice(0, 10).map((one) => withPodPhases(broker, one)))
   const opened = flows.filter(({ decision }) => decision !== 'DROP')
   const connections = opened.reduce((sum, { hits }) => sum + hits, 0)
-  const { responseMillis } = responseMillisOf(signalsOfFlows(opened))
-  const time = responseMillis === undefined ? '' : `; the first response takes ${printMicros(responseMillis * 1000)}`
-  const passed = { source: 'flows', outcome: 'passed', count: connections, host: selected.host } as const
-  const addresses = new Set(flows.flatMap((flow) => endsOf(flow)?.destination ?? []))
-  const observations = [...addresses].flatMap((address): readonly Observation[] =>
-    connections === 0
-      ? [
-          {
-            ...passed,
-            address,
-            stage: 'response',
-            outcome: 'not-tried',
-            text: 'no connection succeeded in this time range',
-          },
-        ]
-      : [
-          { ...passed, address, stage: 'listener', text: 'the server accepts connections' },
-          {
-            ...passed,
-            address,
-            stage: 'response',
-            text: `${pluralize(connections, 'connection')}${current.length > 0 ? ' opened' : ', none failing now'}${time}`,
-          },
-        ],
-  )
   const callers = flows.flatMap(({ direction, pod: { namespace, workload } }) =>
     direction === 'EGRESS' && workload ? `${namespace}/${workload.kind}/${workload.name}` : [],
   )
-  if (flows.length + own.length === 0) return { observations, callers }
+  if (flows.length + own.length === 0) return { callers }
   const [first] = (troubled.length > 0 ? troubled : own).toSorted((a, b) => b.health.failed - a.health.failed)
-  const worst = first?.health
+  const { source } = (first && endsOf(first.flow)) ?? {}
+  const cited = reported.find((one) => one.source === source && !one.isRecovered && matches(one))
+  const worst = (troubled.length > 0 && cited?.health) || first?.health
   const { pod, direction } = first?.flow ?? {}
   const client =
     selected.resolution.dependency.client.kind === 'any' && direction === 'EGRESS'
@@ -98,9 +74,9 @@ export async function readDependencyTraffic(
         Math.min(range.until, broker.clock.now()),
       ),
     ],
-    backends: backendsOf(troubled, flows).slice(0, 20),
+    backends: backendsOf(troubled.length > 0 ? worst : undefined, flows).slice(0, 20),
   }
-  return { observations, callers, traffic }
+  return { callers, traffic }
 }
 
 /** Narrows the query. The exact match needs fields that the store cannot filter by. */

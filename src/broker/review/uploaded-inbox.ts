@@ -15,6 +15,7 @@ import { appliedInput } from '#policies/store/workspace'
 import type { ClosingScope, Decide } from '#query/inbox/prove-session'
 import { inputFindings } from '#query/review/review-files'
 import { policiesInMemory } from '#sources/policies/policies-in-memory'
+import { parseSettingsText, settingsFileName } from '#sources/repository/settings'
 import { type Inbox, type InboxSources, openInbox } from './open-inbox'
 
 export type ClusterRecord = {
@@ -58,8 +59,10 @@ function openUpload(context: Context, record: ClusterRecord, { directory, files,
     const applied = openFiles(context, record, undefined)
     if (applied.review({ start: [], rounds: [] }).reports.some(({ isStarted }) => isStarted)) return applied
   }
-  const store = policiesInMemory(directory, new Map(files?.map(({ path, text }) => [path, text])))
-  return openFiles(context, record, { store, directory }, { start })
+  const texts = new Map(files?.map(({ path, text }) => [path, text]))
+  const { ownerLabel } = parseSettingsText(texts.get(settingsFileName) ?? '', `${directory}/${settingsFileName}`)
+  texts.delete(settingsFileName)
+  return openFiles(context, record, { store: policiesInMemory(directory, texts), directory }, { start }, ownerLabel)
 }
 
 function openFiles(
@@ -67,10 +70,11 @@ function openFiles(
   record: ClusterRecord,
   files: InboxSources['files'],
   scope: ClosingScope = {},
+  ownerLabel?: string,
 ): Inbox {
   const { flows, directory, captureGaps = [], now } = record
   const inputOf = files?.store.filesOf ?? appliedInput
-  const query = queryReviewer(context, { inputOf, now, clock: now }, directory)
+  const query = queryReviewer(context, { inputOf, now, clock: now, ownerLabel }, directory)
   query.add(flows)
   const reviewer = query.finish(captureGaps)
   const decide: Decide = (choices, earlier) => {

@@ -82,9 +82,10 @@ async function explain(
         if (broker === undefined || range === undefined) return given
         const context = await withEvidence(broker, given, wanted, mayReadNodeState(reply.request))
         const ends = failingEnds(context, question)
-        recorded = ends && (await readDependencyTraffic(broker, objects, ends, range))
+        const reported = until === undefined ? (context.nodes?.failures ?? []) : []
+        recorded = ends && (await readDependencyTraffic(broker, objects, ends, range, reported))
         isOfAnyClient = ends?.resolution.dependency.client.kind === 'any'
-        return { ...context, observations: recorded?.observations }
+        return context
       },
       record: broker && recordReaderOf(broker),
       answer: (context, { symptoms }) => backend.analyze(context, 'explain', request, { symptoms }),

@@ -26,6 +26,7 @@ export type UiDependencies = {
   /** Only `portolan ui` has this, because it listens on loopback and uses its viewer's own credentials. */
   readonly addLogs?: AddLogs | undefined
   readonly isSample?: boolean | undefined
+  readonly isReadOnly?: boolean | undefined
   /** The policy files with which the review of the demo or of a recording starts. */
   readonly defaultUpload?: Upload | undefined
   /** Set for `portolan record`, whose review in the terminal resumes the answers that the browser has given. */

@@ -26,7 +26,11 @@ const largeHints =
 export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Promise<unknown>): Promise<void> {
   const cleanups: (() => unknown)[] = []
   try {
-    io.err('Loading the sample traffic, which takes a few seconds…\n')
+    io.err(
+      options.isLarge
+        ? 'Building a cluster of 200 workloads…\n'
+        : 'Loading the sample traffic, which takes a few seconds…\n',
+    )
     const large = options.isLarge ? largeCluster() : undefined
     const source = large === undefined ? sampleDirectory('demo') : join(options.directory, 'objects')
     if (large !== undefined) {
@@ -47,7 +51,9 @@ export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Pro
     const agentsStart = large ? undefined : now - recordMicros
     // The broker's jobs must find the whole history, or they would take its end for the start of the capture.
     if (agentsStart !== undefined) await reportAt(store, cluster, agentsStart, agentsStart)
-    const traffic = await (large ? replayLargeCluster(store, directory, large) : replaySample(store, directory, now))
+    const traffic = await (large
+      ? replayLargeCluster(store, directory, large, (step) => io.err(`${step}…\n`))
+      : replaySample(store, directory, now))
     cleanups.push(traffic.stop)
     if (agentsStart !== undefined) await reportAt(store, cluster, systemClock.now(), agentsStart)
     const defaultUpload = large ? undefined : { directory: 'policies', files: readSampleFiles(), start: ['all'] }

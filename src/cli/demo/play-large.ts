@@ -18,13 +18,16 @@ export async function replayLargeCluster(
   store: Store,
   directory: Directory,
   { calls }: LargeCluster,
+  report: (step: string) => void,
 ): Promise<{ readonly stop: () => Promise<void> }> {
   const start = systemClock.now()
   // Skip the history if the database already has it from an earlier run.
   if ((await store.serviceByName('warehouse', 'redis')) === undefined) {
+    report(`Storing ${directory.pods.length} pods and their Services`)
     await putServices(store, directory, start - 48 * hour)
     for (const pod of directory.pods) await startPod(store, pod, start - 48 * hour)
     for (let age = 23; age >= 0; age--) {
+      if (age % 6 === 5) report(`Storing a day of traffic, from hour ${24 - age} of 24`)
       const time = start - age * hour - 1e6
       const load = 0.85 + 0.3 * Math.cos((age - 3) / 3.8)
       const rows = calls
@@ -32,6 +35,7 @@ export async function replayLargeCluster(
         .flatMap((call) => flowsOf(call, time, Math.ceil(call.perHour * load)))
       await store.ingest({ rows, now: time })
     }
+    report('Adding up the connections of the map')
     await store.passes.foldEdges(start)
   }
   // An incident that skipped a tick would count as recovered, so its failures and successes are in every one.

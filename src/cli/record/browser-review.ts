@@ -6,6 +6,7 @@ import type { Upload } from '#broker/review/uploaded-inbox'
 import { isReviewFile } from '#policies/store/decisions'
 import type { ClosingScope } from '#query/inbox/prove-session'
 import { type AnswerStore, openAnswerStore } from '#sources/policies/saved-answers'
+import { settingsFileName } from '#sources/repository/settings'
 import { join } from '#system/paths'
 import type { BrowserReview } from './local-broker'
 
@@ -32,7 +33,7 @@ function readPlainFiles(directory: string): Upload['files'] {
 function listFiles(root: string, prefix: string): readonly string[] {
   const entries = undefinedOnError(() => readdirSync(join(root, prefix), { withFileTypes: true })) ?? []
   return entries.flatMap((entry) => {
-    if (entry.name.startsWith('.')) return []
+    if (entry.name.startsWith('.') && prefix + entry.name !== settingsFileName) return []
     if (entry.isDirectory()) return prefix === '' ? listFiles(root, `${entry.name}/`) : []
     return entry.isFile() ? prefix + entry.name : []
   })

@@ -170,6 +170,12 @@ function countItems(review: Review, items: readonly AnyItem[], unit: CountedUnit
   ]
   const open = review.questions.filter((question) => !isOptionalQuestion(question)).length
   if (unit === 'questions' && open > 0) return [...failures, `${counted(open, 'question is', 'questions are')} open.`]
+  // The questions of `--owner` are only those of one team.
+  if (unit === 'questions' && review.sheet !== undefined && questions + usual > 0)
+    return [
+      ...failures,
+      `Your team has no open question. To see the other ${counted(questions + usual, 'item')}, start the review without --owner.`,
+    ]
   if (questions > maxListedItems) return [...failures, `${counted(open, 'question')} to answer.`]
   const sentences = [
     ...failures,

@@ -68,3 +68,14 @@ test('the only caller of a workload that calls every namespace keeps its own car
   const { cards } = visibleGraph(map, { ...options, focus: scraper.id })
   expect(cards.map(({ name }) => name)).toEqual(['Other namespaces', 'dashboard', 'web'])
 })
+
+test('a focused workload keeps the callers of its Service', () => {
+  const db = workload('db')
+  const map = {
+    nodes: [workload('web'), db],
+    edges: [{ ...edge(db.id, '5432/TCP'), service: 'shop/Service/sql' }],
+    notes: [],
+  }
+  const { cards } = visibleGraph(map, { ...options, showsServices: true, focus: db.id })
+  expect(cards.map(({ name }) => name).sort()).toEqual(['db', 'sql', 'web'])
+})

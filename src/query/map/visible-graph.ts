@@ -269,8 +269,12 @@ function around(map: NetworkMap, focus: string): NetworkMap {
   const center = new Set(map.nodes.filter((node) => isCenter(node, focus)).map(({ id }) => id))
   // Edges from `anyWorkloadId` also apply to a focused workload.
   const isWorkload = map.nodes.some(({ id, namespace }) => center.has(id) && namespace !== null)
+  // With Services shown, the callers of a workload have their edges to its Service.
+  const services = new Set(
+    map.edges.flatMap(({ from, to, service }) => (from === service && center.has(to) ? from : [])),
+  )
   const edges = map.edges.filter(
-    ({ from, to }) => center.has(from) || center.has(to) || (isWorkload && from === anyWorkloadId),
+    ({ from, to }) => center.has(from) || center.has(to) || services.has(to) || (isWorkload && from === anyWorkloadId),
   )
   const used = endsOf(edges)
   return { ...map, edges, nodes: map.nodes.filter(({ id }) => used.has(id) || center.has(id)) }

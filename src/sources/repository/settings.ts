@@ -61,9 +61,6 @@ export const defaultSettings: Settings = {
 export async function readSettings(directory: string): Promise<Settings> {
   const file = pathIn(directory, settingsFileName)
   if (!existsSync(file)) return defaultSettings
-  const reject = (problem: string): never => {
-    throw new Failure('usage.bad-argument', escapeControlCharacters(`${file}: ${problem}`))
-  }
   const mayRead = createBoundary(directory).contains(file) && isFile(file)
   const text = mayRead
     ? await readFile(file).then(
@@ -71,9 +68,20 @@ export async function readSettings(directory: string): Promise<Settings> {
         () => undefined,
       )
     : undefined
-  const [parsed = { value: {}, duplicates: [] }] = splitYaml(
-    text ?? reject('it must be a readable file in the repository'),
-  ).map(parseYaml)
+  return text === undefined
+    ? rejectIn(file)('it must be a readable file in the repository')
+    : parseSettingsText(text, file)
+}
+
+function rejectIn(file: string): (problem: string) => never {
+  return (problem) => {
+    throw new Failure('usage.bad-argument', escapeControlCharacters(`${file}: ${problem}`))
+  }
+}
+
+export function parseSettingsText(text: string, file: string): Settings {
+  const reject = rejectIn(file)
+  const [parsed = { value: {}, duplicates: [] }] = splitYaml(text).map(parseYaml)
   if (!('value' in parsed)) return reject(`line ${parsed.line}: ${parsed.reason}`)
   for (const { key, line } of parsed.duplicates ?? [])
     reject(`line ${line}: ${key} appears twice; merge the two values`)

@@ -132,7 +132,7 @@ function AccessPage({ screen, isCurrent, workload }: AccessPageProps): ReactNode
               </button>
             </Notice>
           )}
-          <QueryResultView query={access}>
+          <QueryResultView query={access} doing={`Evaluating the policies around ${name}…`}>
             {(result) => (
               <>
                 <AccessDiagram access={result} select={select} />

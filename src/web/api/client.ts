@@ -2,6 +2,7 @@
 import { QueryCache, QueryClient } from '@tanstack/react-query'
 import createClient from 'openapi-fetch'
 import type { paths } from 'portolan-openapi'
+import type { Problem } from '#wire/problem'
 
 /** Every view is one segment below the UI's root, so this also works behind a proxy that adds a prefix. */
 export const basePath = location.pathname.replace(/\/[^/]*$/, '')
@@ -17,17 +18,25 @@ export class ApiError extends Error {
 
 export const isUnauthorized = (error: unknown): boolean => error instanceof ApiError && error.status === 401
 
-export const isForbidden = (error: unknown): boolean => error instanceof ApiError && error.status === 403
-
 const tokenKey = `portolan-token:${basePath}`
 
 export const hasToken = (): boolean => sessionStorage.getItem(tokenKey) !== null
 
 /** Stores the token, and discards all data that was cached with the previous one. */
-export function setToken(token: string | null): void {
-  if (token === null) sessionStorage.removeItem(tokenKey)
-  else sessionStorage.setItem(tokenKey, token)
+export function setToken(token: string): void {
+  sessionStorage.setItem(tokenKey, token)
   void queryClient.resetQueries()
+}
+
+const storedKeys = (): readonly string[] => Object.keys(sessionStorage).filter((key) => key.startsWith('portolan-'))
+
+/** Whether this tab keeps drafts, decisions or loaded files. */
+export const hasStoredWork = (): boolean => storedKeys().some((key) => !key.startsWith('portolan-token:'))
+
+/** Forgets the token and all that its user has entered. The reload also clears what is only in memory. */
+export function signOut(): void {
+  for (const key of storedKeys()) sessionStorage.removeItem(key)
+  location.reload()
 }
 
 /** `policy review --web` and `ui` print a URL with the token in its fragment, which must not stay in the browser's history. */
@@ -54,8 +63,16 @@ type Result<Body> = { readonly data?: Body; readonly error?: unknown; readonly r
 export async function bodyOf<Body>(pending: Promise<Result<Body>>): Promise<NonNullable<Body>> {
   const { data, error, response } = await pending
   if (response.ok && data !== undefined && data !== null) return data
-  const hasDetail = typeof error === 'object' && error !== null && 'detail' in error
-  throw new ApiError(response.status, hasDetail ? String(error.detail) : `The server returned HTTP ${response.status}.`)
+  const isProblem = typeof error === 'object' && error !== null && 'detail' in error
+  throw new ApiError(
+    response.status,
+    isProblem ? wordProblem(error as Problem) : `The server returned HTTP ${response.status}.`,
+  )
+}
+
+/** The API names an invalid field by its path in the request, such as `query.port`. The user knows only its last part. */
+function wordProblem({ detail, errors: [invalid] = [] }: Problem): string {
+  return invalid === undefined ? detail : `The value of “${invalid.field.split('.').at(-1)}” ${invalid.message}.`
 }
 
 /** Calls a route that only `policy review --web` has, and that the broker's OpenAPI document therefore lacks. */

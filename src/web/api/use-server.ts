@@ -21,6 +21,11 @@ export function useIsCheckout(): boolean {
   return useServer().data?.review === 'checkout'
 }
 
+/** Whether the server explains flows and evaluates policies for this user. `--web` cannot, and a token for some namespaces may not. */
+export function useMayAnalyze(): boolean {
+  return useServer().data?.review === 'archive'
+}
+
 export function useTargets(): UseQueryResult<TargetList> {
   return useQuery({ queryKey: ['targets'], queryFn: () => bodyOf(api.GET('/api/v1/targets')), staleTime: 15_000 })
 }

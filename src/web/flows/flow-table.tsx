@@ -3,6 +3,7 @@
 import type { ReactNode } from 'react'
 import { wordOfFailure } from '#query/map/traffic-text'
 import type { FlowRecord } from '#wire/flow-record'
+import { useMayAnalyze } from '../api/use-server'
 import { printBytes, printCount, printTime } from '../parts/format'
 import { Verdict } from '../parts/verdict'
 import { type UrlChanges, useUrl } from '../shell/use-url'
@@ -39,12 +40,13 @@ type RowProps = { readonly flow: FlowRecord; readonly isSeenTwice: boolean; read
 function Row({ flow, isSeenTwice, index }: RowProps): ReactNode {
   const { params, update } = useUrl()
   const { source, destination, port } = endsOf(flow)
+  const hasDetails = useMayAnalyze()
   return (
     <tr
       aria-rowindex={index + 2}
       className={params.get('flow') === flow.id ? 'flow selected' : 'flow'}
       style={{ height: rowHeight }}
-      onClick={() => update({ view: 'records', flow: flow.id, at: flow.firstSeen, address: null })}
+      onClick={() => hasDetails && update({ view: 'records', flow: flow.id, at: flow.firstSeen, address: null })}
     >
       <td>
         <Value filter={{ verdict: flow.decision }}>
@@ -73,9 +75,11 @@ function Row({ flow, isSeenTwice, index }: RowProps): ReactNode {
         <small>{printTime(flow.lastSeen)}</small>
       </td>
       <td>
-        <button type="button" className="link">
-          Details
-        </button>
+        {hasDetails && (
+          <button type="button" className="link">
+            Details
+          </button>
+        )}
       </td>
     </tr>
   )

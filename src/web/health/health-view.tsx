@@ -29,7 +29,9 @@ export function HealthView(): ReactNode {
     <div className="page stack">
       {storage && needsSpace(storage) && <Storage storage={storage} />}
       {hasFlows && hasAgentProblem && <Agents agents={agents} />}
-      <QueryResultView query={checks}>{(loaded) => <Findings {...loaded} />}</QueryResultView>
+      <QueryResultView query={checks} doing="Checking the objects, the nodes and the traffic of the cluster…">
+        {(loaded) => <Findings {...loaded} />}
+      </QueryResultView>
       {hasFlows && <RecordedConnections />}
       {hasFlows && !hasAgentProblem && <Agents agents={agents} />}
       {storage && !needsSpace(storage) && <Storage storage={storage} />}

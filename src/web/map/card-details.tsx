@@ -13,7 +13,7 @@ import {
   type Link,
   namespaceCardId,
 } from '#query/map/visible-graph'
-import { useIsCheckout, useServer } from '../api/use-server'
+import { useIsCheckout, useMayAnalyze, useServer } from '../api/use-server'
 import { plural, printBytes, printCount } from '../parts/format'
 import { Panel } from '../parts/panel'
 import { Notice } from '../parts/states'
@@ -32,6 +32,7 @@ export function CardDetails({ card, graph }: CardProps): ReactNode {
   const { data: server } = useServer()
   const isCheckout = useIsCheckout()
   const hasFlows = server?.hasFlows === true && !isCheckout
+  const mayAnalyze = useMayAnalyze()
   const isPresent = card.role !== 'entry' && card.role !== 'absent'
   // A token for some namespaces has no review, and so no page of a workload.
   const hasPage = (card.kind === 'workload' || card.kind === 'pod') && isPresent && server?.review !== undefined
@@ -49,7 +50,7 @@ export function CardDetails({ card, graph }: CardProps): ReactNode {
         ) : (
           card.namespace !== null &&
           isPresent &&
-          !isCheckout && (
+          mayAnalyze && (
             <Anchor className="button" href={link('/policy', { show: 'policies', namespace: card.namespace })}>
               Policies
             </Anchor>
@@ -96,7 +97,7 @@ export function CardDetails({ card, graph }: CardProps): ReactNode {
           ({ from, to }) => from === card.id || (from === anyWorkloadId && card.namespace !== null && to !== card.id),
         )}
       />
-      {hasFlows && card.addresses.length > 0 && (
+      {hasFlows && mayAnalyze && card.addresses.length > 0 && (
         <section>
           <h3>IP addresses</h3>
           <div className="row wrap">

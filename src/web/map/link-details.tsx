@@ -8,7 +8,7 @@ import { isHandshakeFailure } from '#flows/assess-health'
 import { anyWorkloadId, hasFailure, type MapEdge } from '#query/map/network-map'
 import type { Link } from '#query/map/visible-graph'
 import type { Question } from '#wire/dependency-record'
-import { useIsCheckout, useServer } from '../api/use-server'
+import { useIsCheckout, useMayAnalyze, useServer } from '../api/use-server'
 import { LatestFlowPolicy } from '../flows/flow-policy'
 import { AllowRule } from '../parts/allow-rule'
 import { explainParams } from '../parts/explain-link'
@@ -28,6 +28,7 @@ const maxRows = 100
 export function LinkDetails({ link: selected, cards }: Props): ReactNode {
   const { link, update } = useUrl()
   const [isCheckout, hasReview] = [useIsCheckout(), useServer().data?.review !== undefined]
+  const mayAnalyze = useMayAnalyze()
   const [from, to] = [selected.from, selected.to].map((end) => cards.find(({ id }) => id === end))
   const edge = selected.edges.find(hasFailure) ?? selected.edges[0]
   if (from === undefined || to === undefined || edge === undefined) return null
@@ -40,7 +41,7 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
   const isOpened = !isHandshakeFailure(edge.cause ?? 'dropped')
   const isSingle =
     from.kind !== 'namespace' && to.kind !== 'namespace' && (from.kind !== 'service' || from.role !== undefined)
-  const question = isSingle && !isCheckout ? questionOf(from, to, edge) : undefined
+  const question = isSingle && mayAnalyze ? questionOf(from, to, edge) : undefined
   const isDenied = edge.problem?.cause === 'denied' || (edge.policies?.length ?? 0) > 0
   const problems = new Map(selected.edges.flatMap(({ problem }) => (problem ? [[problem.message, problem]] : [])))
   const nameOf = shortNamesAmong(selected.edges.flatMap((one) => [one.from, one.to]))
@@ -51,6 +52,7 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
     !isDenied &&
     from.role !== 'entry' &&
     hasRecords &&
+    mayAnalyze &&
     edge.cause !== 'unresolved' &&
     (to.kind !== 'service' || to.addresses.length > 0) && (
       <LatestFlowPolicy

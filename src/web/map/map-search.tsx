@@ -7,7 +7,7 @@ import { parseIp } from '#base/ip'
 import type { NetworkMap } from '#query/map/network-map'
 import { type SearchMatch, searchMap } from '#query/map/search-map'
 import { api, pageOf } from '../api/client'
-import { useIsCheckout, useServer } from '../api/use-server'
+import { useMayAnalyze, useServer } from '../api/use-server'
 import { useUrl } from '../shell/use-url'
 
 type Props = { readonly map: NetworkMap | undefined; readonly onPick: (match: SearchMatch) => void }
@@ -34,9 +34,10 @@ export function MapSearch({ map, onPick }: Props): ReactNode {
   const all = map === undefined ? [] : searchMap(map, text, services)
   const found = all.slice(0, maxResults)
   const [, navigate] = useLocation()
-  const { link } = useUrl()
-  const isCheckout = useIsCheckout()
-  const target = !isCheckout && explainable.test(text.trim()) ? text.trim() : undefined
+  const { link, update } = useUrl()
+  const mayAnalyze = useMayAnalyze()
+  const hasHistory = useHasHistory(text.trim())
+  const target = mayAnalyze && explainable.test(text.trim()) ? text.trim() : undefined
   const explain = (): void => {
     if (target !== undefined)
       navigate(link('/path', { target: /^[^/]+\/(?!\/)/.test(target) ? `http://${target}` : target }))
@@ -45,6 +46,10 @@ export function MapSearch({ map, onPick }: Props): ReactNode {
   const type = (value: string): void => {
     setText(value)
     setActive(0)
+  }
+  const showHistory = (): void => {
+    update({ address: text.trim(), at: null })
+    type('')
   }
   const pick = (match: SearchMatch | undefined): void => {
     if (match === undefined) return
@@ -96,19 +101,29 @@ export function MapSearch({ map, onPick }: Props): ReactNode {
               <b className="clip">Explain {target}</b>
             </button>
           )}
+          {hasHistory && (
+            <button type="button" className="item" onClick={showHistory}>
+              <b className="clip">Owners of {text.trim()}</b>
+            </button>
+          )}
         </div>
       )}
     </form>
   )
 }
 
+/** Whether the text is an IP, and the broker lists its owners for this user. */
+function useHasHistory(text: string): boolean {
+  const hasFlows = useServer().data?.hasFlows === true
+  return useMayAnalyze() && hasFlows && parseIp(text) !== undefined
+}
+
 /** The map has the addresses of pods, but not those of Services. */
 function useServicesAt(ip: string): readonly string[] {
-  const hasFlows = useServer().data?.hasFlows === true
   const { data } = useQuery({
     queryKey: ['owners', ip],
     queryFn: () => pageOf(api.GET('/api/v1/addresses/{ip}/history', { params: { path: { ip } } })),
-    enabled: !useIsCheckout() && hasFlows && parseIp(ip) !== undefined,
+    enabled: useHasHistory(ip),
   })
   return (
     data?.items.filter(({ kind }) => kind === 'service').map(({ namespace, name }) => `${namespace}/Service/${name}`) ??

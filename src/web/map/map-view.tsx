@@ -6,7 +6,7 @@ import type { NetworkMap } from '#query/map/network-map'
 import type { SearchMatch } from '#query/map/search-map'
 import { type GraphOptions, visibleGraph } from '#query/map/visible-graph'
 import { readMap } from '../api/read-map'
-import { useIsCheckout, useServer } from '../api/use-server'
+import { useIsCheckout, useMayAnalyze, useServer } from '../api/use-server'
 import { AddressHistory } from '../flows/address-history'
 import { Checkbox, LiveButton, SegmentedControl } from '../parts/controls'
 import { FilterChips, FilterControls } from '../parts/filter-bar'
@@ -64,6 +64,7 @@ function RecordMap(): ReactNode {
 function LiveMap(): ReactNode {
   const { params, filters, update } = useUrl()
   const { hasFlows = false, hasObjects = false } = useServer().data ?? {}
+  const mayAnalyze = useMayAnalyze()
   const { mode, hasRange } = useMapMode()
   const [isLive, setLive] = useState(true)
   const query = mapQuery(params, hasFlows)
@@ -83,37 +84,39 @@ function LiveMap(): ReactNode {
   return (
     <>
       <div className="toolbar">
-        <SegmentedControl
-          label="Map mode"
-          value={mode}
-          onChange={(value) => update({ mode: value })}
-          options={[
-            {
-              value: 'observed',
-              label: 'Observed',
-              disabled: !hasFlows,
-              title: hasFlows ? 'Recorded traffic' : 'Needs a broker with recorded flows',
-            },
-            {
-              value: 'declared',
-              label: 'Declared',
-              disabled: !hasObjects,
-              title: hasObjects ? 'The addresses in settings, routes and load balancers' : needsObjects,
-            },
-            {
-              value: 'allowed',
-              label: 'Allowed',
-              disabled: !hasObjects,
-              title: hasObjects ? 'What current policies allow' : needsObjects,
-            },
-            {
-              value: 'unused',
-              label: 'Allowed, never used',
-              disabled: !hasFlows || !hasObjects,
-              title: hasObjects ? 'Allowed by policy, with no recorded flow in the time range' : needsObjects,
-            },
-          ]}
-        />
+        {mayAnalyze && (
+          <SegmentedControl
+            label="Map mode"
+            value={mode}
+            onChange={(value) => update({ mode: value })}
+            options={[
+              {
+                value: 'observed',
+                label: 'Observed',
+                disabled: !hasFlows,
+                title: hasFlows ? 'Recorded traffic' : 'Needs a broker with recorded flows',
+              },
+              {
+                value: 'declared',
+                label: 'Declared',
+                disabled: !hasObjects,
+                title: hasObjects ? 'The addresses in settings, routes and load balancers' : needsObjects,
+              },
+              {
+                value: 'allowed',
+                label: 'Allowed',
+                disabled: !hasObjects,
+                title: hasObjects ? 'What current policies allow' : needsObjects,
+              },
+              {
+                value: 'unused',
+                label: 'Allowed, never used',
+                disabled: !hasFlows || !hasObjects,
+                title: hasObjects ? 'Allowed by policy, with no recorded flow in the time range' : needsObjects,
+              },
+            ]}
+          />
+        )}
         <MapSearch map={map.data} onPick={(match) => update(selectionOfMatch(map.data, match))} />
         <FilterControls key={mode} only={mode === 'observed' ? undefined : 'namespace'} />
         {(mode !== 'declared' || hasFlows) && (

@@ -3,10 +3,11 @@ import type { UseQueryResult } from '@tanstack/react-query'
 import { CircleAlert, Compass, Info, LoaderCircle, TriangleAlert } from 'lucide-react'
 import type { ReactNode } from 'react'
 
-export function Loading(): ReactNode {
+/** `children` say what the server is doing, if that can take long. */
+export function Loading({ children = 'Loading…' }: { readonly children?: ReactNode }): ReactNode {
   return (
     <div className="state" role="status">
-      <LoaderCircle className="spin" /> Loading…
+      <LoaderCircle className="spin" /> {children}
     </div>
   )
 }
@@ -49,12 +50,16 @@ export function Notice({
   )
 }
 
-type LoadedProps<Value> = { readonly query: UseQueryResult<Value>; readonly children: (value: Value) => ReactNode }
+type LoadedProps<Value> = {
+  readonly query: UseQueryResult<Value>
+  readonly doing?: string
+  readonly children: (value: Value) => ReactNode
+}
 
 /** A failed refresh keeps the last result on screen and marks it as outdated. */
-export function QueryResultView<Value>({ query, children }: LoadedProps<Value>): ReactNode {
+export function QueryResultView<Value>({ query, doing, children }: LoadedProps<Value>): ReactNode {
   if (query.data === undefined)
-    return query.error ? <ErrorState error={query.error} retry={query.refetch} /> : <Loading />
+    return query.error ? <ErrorState error={query.error} retry={query.refetch} /> : <Loading>{doing}</Loading>
   return (
     <>
       {query.error && <Notice>Showing the last result. {query.error.message}</Notice>}

@@ -109,6 +109,9 @@ function DependencyPage({ dependency, question }: Props): ReactNode {
   const causes = findings.filter(({ role = '' }) => !(role in apartTitles))
   const { tone } = statuses[status]
   const isDenied = stages.some((one) => one.stage === 'policy' && one.status === 'failed')
+  // Without a source, the cause names the client that is denied.
+  const denied =
+    connection ?? causes.flatMap(({ dependencies }) => dependencies).find((one) => one.question.source)?.question
   return (
     <>
       <section className="box outcome stack tight" data-tone={tone} aria-label="Result">
@@ -128,7 +131,7 @@ function DependencyPage({ dependency, question }: Props): ReactNode {
         {(causes.length > 0 || isDenied) && (
           <Section title="Evidence and fix">
             <FindingList findings={causes} showsObject said={findings[0]} />
-            {isDenied && connection && <AllowRule question={connection} />}
+            {isDenied && denied && <AllowRule question={denied} />}
           </Section>
         )}
         {facts.length > 0 && (
@@ -179,6 +182,7 @@ function DependencyPage({ dependency, question }: Props): ReactNode {
                   <Link
                     className="link"
                     href={link('/path', { ...explainParams(question), source, target: params.get('target') })}
+                    state={history.state}
                   >
                     {source}
                   </Link>

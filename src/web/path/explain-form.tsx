@@ -6,6 +6,7 @@ import { datapaths } from '#diagnosis/context/environment/detect-environment'
 import type { PathRequest } from '#query/map/describe-path'
 import type { TargetList } from '#wire/map-record'
 import { useUrl } from '../shell/use-url'
+import { rememberPasted } from './pasted-text'
 import { isPlainName, splitSource } from './typed-text'
 
 export const protocols = ['TCP', 'UDP', 'SCTP', 'ICMP'] as const
@@ -15,12 +16,10 @@ type Props = {
   readonly isBrief: boolean
   readonly request: PathRequest | undefined
   readonly targets: TargetList | undefined
-  /** Receives the text if it must stay out of the URL. */
-  readonly onSubmit: (pasted: string | undefined) => void
   readonly children: ReactNode
 }
 
-export function ExplainForm({ isBrief, request, targets, onSubmit, children }: Props): ReactNode {
+export function ExplainForm({ isBrief, request, targets, children }: Props): ReactNode {
   const { link } = useUrl()
   const [, navigate] = useLocation()
   const sourceList = useId()
@@ -35,8 +34,8 @@ export function ExplainForm({ isBrief, request, targets, onSubmit, children }: P
   const submit = (form: FormData): void => {
     const fields = Object.fromEntries([...form].map(([name, value]) => [name, String(value).trim() || null]))
     const { source = fields.source, to } = splitSource(text.trim())
-    onSubmit(isPlainName(to) ? undefined : to)
-    navigate(link('/path', { ...fields, source, target: isPlainName(to) ? to : null }))
+    const state = rememberPasted(isPlainName(to) ? undefined : to)
+    navigate(link('/path', { ...fields, source, target: isPlainName(to) ? to : null }), { state })
   }
   return (
     <form

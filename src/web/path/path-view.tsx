@@ -18,12 +18,12 @@ import { useUrl } from '../shell/use-url'
 import { ExplainPage } from './dependency-page'
 import { ExplainForm, protocols } from './explain-form'
 import { analyzeFiles } from './local-files'
+import { usePastedText } from './pasted-text'
 import { PathDiagram } from './path-diagram'
 
 export function PathView(): ReactNode {
   const { params, range, link } = useUrl()
-  // Pasted text can hold secrets, so it stays in memory. `count` makes the same question read the logs again.
-  const [asked, setAsked] = useState<{ readonly pasted?: string | undefined; readonly count: number }>({ count: 0 })
+  const asked = usePastedText()
   const [location, navigate] = useLocation()
   const isList = location !== '/path'
   const request = isList ? undefined : requestOf(params, asked.pasted)
@@ -38,7 +38,7 @@ export function PathView(): ReactNode {
   const targets = useTargets()
   const question = isLocal ? undefined : questionOf(request)
   const dependency = useQuery({
-    queryKey: ['dependency', question, range, asked.count],
+    queryKey: ['dependency', question, range, asked.id],
     queryFn: question ? () => bodyOf(api.POST('/api/v1/explain', { body: { ...question, ...range } })) : skipToken,
     refetchInterval: ({ state }) => (state.data?.traffic === undefined ? false : 30_000),
   })
@@ -65,7 +65,6 @@ export function PathView(): ReactNode {
   return (
     <>
       <ExplainForm
-        onSubmit={(pasted) => setAsked({ pasted, count: asked.count + 1 })}
         key={JSON.stringify(request)}
         isBrief={isList}
         request={request}
@@ -108,7 +107,7 @@ export function PathView(): ReactNode {
       ) : request === undefined ? (
         intro
       ) : question ? (
-        <QueryResultView query={dependency}>
+        <QueryResultView query={dependency} doing="Reading the evidence for this connection…">
           {(loaded) => (
             <PathDiagram path={connection && remote.data}>
               <ExplainPage result={loaded} question={question} />

@@ -1,46 +1,37 @@
 /** Starts the draft in the broker's audit mode, and shows its results as new flows arrive. */
-import { useMutation, useQuery } from '@tanstack/react-query'
+import { useMutation } from '@tanstack/react-query'
 import { type ReactNode, useMemo } from 'react'
+import { Link } from 'wouter'
 import { type Document, stringify } from 'yaml'
 import { isRecord } from '#base/json'
 import { ruleSyntaxOfKind } from '#query/map/rule-syntax'
 import type { PolicyReview } from '#wire/analysis-record'
 import { api, bodyOf } from '../api/client'
+import { useServer } from '../api/use-server'
 import { ConfirmButton } from '../parts/confirm-button'
-import { plural, printTime } from '../parts/format'
+import { printTime } from '../parts/format'
 import { Notice } from '../parts/states'
+import { useUrl } from '../shell/use-url'
+import { AuditResults, auditRoute, useAuditedManifest, useAuditSummary } from './audit-results'
 
 type Policy = NonNullable<PolicyReview['policy']>
-
-const barCount = 24
-
-const route = '/api/v1/audit/policies/{namespace}/{name}'
 
 /** The audit of the policy with the draft's name. Its results say nothing about a draft with other rules. */
 export function useAudit(policy: Policy | null | undefined, draft: Document) {
   const { kind = '', namespace = '', name = '' } = policy ?? {}
-  const summary = useQuery({
-    queryKey: ['audit'],
-    queryFn: () => bodyOf(api.GET('/api/v1/audit/summary')),
-    refetchInterval: 3000,
-    enabled: name !== '',
-  })
+  const summary = useAuditSummary(name !== '')
   const running = summary.data?.policies.find(
     (one) => one.kind === kind && one.namespace === namespace && one.name === name,
   )
-  const { data } = useQuery({
-    queryKey: ['audited', kind, namespace, name, running?.updatedAt],
-    queryFn: () => bodyOf(api.GET(route, { params: { path: { namespace, name }, query: { kind } } })),
-    enabled: running !== undefined,
-  })
+  const manifest = useAuditedManifest(running)
   const isThisVersion = useMemo(() => {
     try {
-      return data && printRules(data.manifest) === printRules(draft.toJS())
+      return manifest === undefined ? undefined : printRules(manifest) === printRules(draft.toJS())
     } catch {
       // The draft has an alias without an anchor.
       return false
     }
-  }, [data, draft])
+  }, [manifest, draft])
   return { summary, running, isThisVersion }
 }
 
@@ -55,8 +46,10 @@ type Props = { readonly policy: Policy; readonly text: string; readonly audit: R
 
 export function AuditMode({ policy, text, audit: { summary, running, isThisVersion } }: Props): ReactNode {
   const { kind, ...path } = policy
+  const { link } = useUrl()
+  const mayAudit = useServer().data?.mayAudit === true
   const start = () =>
-    api.PUT(route, {
+    api.PUT(auditRoute, {
       params: { path, query: { semantics: ruleSyntaxOfKind(kind).semantics } },
       body: text,
       bodySerializer: String,
@@ -64,7 +57,9 @@ export function AuditMode({ policy, text, audit: { summary, running, isThisVersi
     })
   const change = useMutation({
     mutationFn: async (action: 'start' | 'stop') => {
-      await (action === 'stop' ? bodyOf(api.DELETE(route, { params: { path, query: { kind } } })) : bodyOf(start()))
+      await (action === 'stop'
+        ? bodyOf(api.DELETE(auditRoute, { params: { path, query: { kind } } }))
+        : bodyOf(start()))
       await summary.refetch()
     },
   })
@@ -81,31 +76,23 @@ export function AuditMode({ policy, text, audit: { summary, running, isThisVersi
         isThisVersion === false && (
           <p>
             Another version of this policy is in audit mode since {printTime(running.updatedAt)}. Its results do not
-            apply to this draft.
+            apply to this draft.{' '}
+            <Link
+              className="link"
+              href={link('/policy', { show: 'policies', find: `${kind} ${path.namespace}/${path.name}` })}
+            >
+              Show that version
+            </Link>
           </p>
         )
       ) : (
-        <>
-          <p>
-            Running since {printTime(running.updatedAt)}: {plural(running.flows.evaluated, 'flow')} checked,{' '}
-            <b>{running.flows.wouldDeny} would be denied</b>.
-          </p>
-          <AuditHistory policy={policy} uid={running.uid} />
-          <ul className="lines">
-            {running.offenders.map(({ peer, flows, lastSeen }) => (
-              <li key={peer}>
-                {peer}
-                <small>
-                  {plural(flows, 'flow')}, last on {printTime(lastSeen)}
-                </small>
-              </li>
-            ))}
-          </ul>
-        </>
+        <AuditResults running={running} />
       )}
       {error && <Notice tone="bad">{error.message}</Notice>}
       <div className="row">
-        {running === undefined ? (
+        {!mayAudit ? (
+          <small>Only an admin token starts and stops an audit.</small>
+        ) : running === undefined ? (
           <button type="button" className="button" disabled={change.isPending} onClick={() => change.mutate('start')}>
             Start in audit mode
           </button>
@@ -126,42 +113,5 @@ export function AuditMode({ policy, text, audit: { summary, running, isThisVersi
         )}
       </div>
     </section>
-  )
-}
-
-function AuditHistory({ policy, uid }: { readonly policy: Policy; readonly uid: string }): ReactNode {
-  const query = { policy: policy.name, namespace: policy.namespace, limit: '500' }
-  const { data = [] } = useQuery({
-    queryKey: ['verdicts', query],
-    queryFn: () => bodyOf(api.GET('/audit/verdicts', { params: { query } })),
-    refetchInterval: 3000,
-  })
-  const results = data
-    .filter((one) => one.policy_uid === uid)
-    .map((one) => ({ time: Date.parse(`${one.observed_at}Z`), isDenied: one.verdict === 'WouldDeny' }))
-  if (results.length === 0) return null
-  const start = Math.min(...results.map(({ time }) => time))
-  const step = Math.max(5000, (Math.max(...results.map(({ time }) => time)) + 1 - start) / barCount)
-  const bars = Array.from({ length: barCount }, (_, index) => {
-    const own = results.filter(({ time }) => Math.floor((time - start) / step) === index)
-    return {
-      time: new Date(start + index * step).toISOString(),
-      all: own.length,
-      denied: own.filter(({ isDenied }) => isDenied).length,
-    }
-  })
-  const peak = Math.max(...bars.map(({ all }) => all))
-  return (
-    <div className="row">
-      <div className="bars" role="img" aria-label={`The latest ${plural(results.length, 'audit result')} over time`}>
-        {bars.map(({ time, all, denied }, index) => (
-          <div key={time} title={`${printTime(time)}: ${denied} of ${all} would be denied`}>
-            {denied > 0 && <i className="drops" style={{ height: `${(100 * denied) / peak}%` }} />}
-            <i style={{ height: `${(100 * (all - denied)) / peak}%` }} />
-            {index % 12 === 0 && <span>{printTime(time)}</span>}
-          </div>
-        ))}
-      </div>
-    </div>
   )
 }

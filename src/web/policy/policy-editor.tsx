@@ -1,14 +1,16 @@
 /** The rule list, the YAML and the effect on recorded flows, side by side. The YAML text is the only state. */
 import type { Diagnostic } from '@codemirror/lint'
 import { keepPreviousData, useMutation, useQuery } from '@tanstack/react-query'
-import { Check, Copy, Download, RotateCcw } from 'lucide-react'
+import { Check, Copy, Download } from 'lucide-react'
 import { type ReactNode, useMemo, useState } from 'react'
+import { Link } from 'wouter'
 import { type Document, parseDocument } from 'yaml'
 import { parseIp } from '#base/ip'
 import type { FindingRecord, PolicyDraft, PolicyReview } from '#wire/analysis-record'
 import { api, bodyOf } from '../api/client'
 import { useServer } from '../api/use-server'
-import { IconButton, SegmentedControl } from '../parts/controls'
+import { ConfirmButton } from '../parts/confirm-button'
+import { SegmentedControl } from '../parts/controls'
 import { download } from '../parts/download'
 import { Notice, QueryResultView } from '../parts/states'
 import { useUrl } from '../shell/use-url'
@@ -26,7 +28,13 @@ type Props = { readonly draft: PolicyDraft; readonly target: string; readonly va
 
 export function PolicyEditor({ draft, target, variant }: Props): ReactNode {
   const { params, range, update } = useUrl()
-  const [edited, setEdited] = useStoredText(`portolan-draft:${draft.fileName} ${variant}`)
+  const [edited, storeEdits] = useStoredText(`portolan-draft:${draft.fileName} ${variant}`)
+  // The query string of the variant that has the latest edits.
+  const [editedSearch, setEditedSearch] = useStoredText(`portolan-draft:${target}`)
+  const setEdited = (next: string | null): void => {
+    storeEdits(next)
+    setEditedSearch(next === null ? null : location.search)
+  }
   const text = edited ?? draft.yaml
   const [selection, setSelection] = useState<Span>()
   // One review runs at a time. The next one takes the newest text.
@@ -104,12 +112,9 @@ export function PolicyEditor({ draft, target, variant }: Props): ReactNode {
             ]}
           />
           <span className="spacer" />
-          <IconButton
-            label="Discard edits"
-            icon={RotateCcw}
-            disabled={text === draft.yaml}
-            onClick={() => setEdited(null)}
-          />
+          {text !== draft.yaml && (
+            <ConfirmButton label="Discard edits" question="Discard your edits?" onConfirm={() => setEdited(null)} />
+          )}
           <button type="button" className="button" onClick={() => copy.mutate(text)}>
             {copy.isSuccess && copy.variables === text ? <Check /> : <Copy />} Copy
           </button>
@@ -117,6 +122,14 @@ export function PolicyEditor({ draft, target, variant }: Props): ReactNode {
             <Download /> Download
           </button>
         </div>
+        {edited === null && editedSearch !== null && (
+          <Notice tone="info">
+            These options give a new draft, without your edits.{' '}
+            <Link className="link" href={`/policy${editedSearch}`}>
+              Return to the edited draft
+            </Link>
+          </Notice>
+        )}
         {copy.isError && <Notice>The browser blocked clipboard access. Use Download instead.</Notice>}
         {tab === 'diff' && <PolicyDiff target={target} current={draft.current} draft={text} />}
         <YamlEditor text={text} diagnostics={diagnostics} selection={selection} onChange={setEdited} />

@@ -3,13 +3,13 @@
 import type { ReactNode } from 'react'
 import { Link } from 'wouter'
 import { withoutKind } from '#base/short-names'
-import { isForbidden } from '../api/client'
-import { useServer, useTargets } from '../api/use-server'
+import { useMayAnalyze, useServer, useTargets } from '../api/use-server'
 import { Folded } from '../parts/folded'
 import { Notice, QueryResultView } from '../parts/states'
 import { RangeSelect } from '../parts/time-range'
 import { useUrl } from '../shell/use-url'
 import { AppliedState } from './applied-state'
+import { AuditList } from './audit-results'
 import { usePolicies } from './current-policies'
 import { OwnNamespaces } from './own-namespaces'
 import { PolicyTable } from './policy-table'
@@ -21,7 +21,7 @@ export function PolicyOverview(): ReactNode {
   const { params } = useUrl()
   const applied = useApplied()
   // A token for some namespaces may not read the cluster's policies, from which every draft starts.
-  const isScoped = isForbidden(usePolicies({}).error)
+  const isScoped = !useMayAnalyze()
   return (
     <div className="page stack">
       {applied.error && <Notice>The applied policies cannot be reviewed now. {applied.error.message}</Notice>}
@@ -60,6 +60,7 @@ function Policies(): ReactNode {
       {policies.data?.gaps.map((text) => (
         <Notice key={text}>{text}</Notice>
       ))}
+      {hasFlows && <AuditList matches={matches} />}
       {hasObjects && (
         <QueryResultView query={policies}>
           {(list) => (

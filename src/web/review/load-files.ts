@@ -21,7 +21,8 @@ export async function readDirectory(picked: readonly File[]): Promise<LoadedFile
       file.name === 'Kustomization' ||
       isReviewFile(file.name) ||
       isMisnamedDecisionsFile(path)
-    if (!isRead || /(?:^|\/)\./.test(path)) continue
+    // The settings name the label of the teams.
+    if (path !== '.portolan.yaml' && (!isRead || /(?:^|\/)\./.test(path))) continue
     files.push({ path, text: decodeEditable(new Uint8Array(await file.arrayBuffer()), path) })
   }
   if (files.length === 0) throw new ApiError(0, 'The directory has no YAML or JSON file. Unpack an archive first.')

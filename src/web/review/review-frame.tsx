@@ -1,12 +1,12 @@
 /** What Overview, Review and Access share: the wait for the review, its errors, and the decisions that are not checked yet. */
-import { LoaderCircle, RefreshCw } from 'lucide-react'
+import { RefreshCw } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { pluralize } from '#base/text'
 import { pendingOf, stepsOf, withAllChecked, withoutDecisions, withoutRefusal } from '#query/inbox/review-session'
 import { useServer } from '../api/use-server'
 import { ConfirmButton } from '../parts/confirm-button'
 import { printTime, timeZone } from '../parts/format'
-import { ErrorState, Notice } from '../parts/states'
+import { ErrorState, Loading, Notice } from '../parts/states'
 import { FileLoader } from './file-loader'
 import { ContradictionQuestion, ResumeOffer, SavingNotice } from './saved-answers'
 import { useSession } from './session-store'
@@ -41,7 +41,7 @@ export function ReviewFrame({
         {children(data, !isPlaceholderData)}
       </>
     )
-  if (!error) return <Working>Reviewing the record…</Working>
+  if (!error) return <Loading>Reviewing the recorded traffic…</Loading>
   const hasState = session.decisions.length > 0 || session.start !== undefined || session.direction !== undefined
   const startOver = (): void =>
     store.update((current) => ({
@@ -62,14 +62,6 @@ export function ReviewFrame({
         </div>
       )}
     </>
-  )
-}
-
-export function Working({ children }: { readonly children: ReactNode }): ReactNode {
-  return (
-    <div className="state" role="status">
-      <LoaderCircle className="spin" /> {children}
-    </div>
   )
 }
 

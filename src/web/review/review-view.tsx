@@ -15,13 +15,13 @@ import {
 import { ChangeDialog, type ChangeDraft } from '../access/change-dialog'
 import { fieldsOfPattern } from '../access/connection-fields'
 import { useServer } from '../api/use-server'
-import { Notice } from '../parts/states'
+import { Loading, Notice } from '../parts/states'
 import { useUrl } from '../shell/use-url'
 import { GuaranteeDialog } from './guarantee-dialog'
 import { type CardListOptions, hasId, isRefused, placeInReview, withUnexplainedFirst } from './place-in-review'
 import { QuestionCard } from './question-card'
 import { QuestionList } from './question-list'
-import { FilesNotice, RefusalNotices, ReviewFrame, Working } from './review-frame'
+import { FilesNotice, RefusalNotices, ReviewFrame } from './review-frame'
 import { ScopeDialog } from './scope-dialog'
 import { useSession } from './session-store'
 import { SummaryScreen } from './summary-screen'
@@ -143,7 +143,7 @@ function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurr
           <RefusalNotices />
           {!screen.hasFiles && <FilesNotice />}
           {!isCurrent || (isDone && pending.length > 0) ? (
-            <Working>{decided === 0 ? 'Reviewing the files…' : `Checking ${pluralize(decided, 'answer')}…`}</Working>
+            <Loading>{decided === 0 ? 'Reviewing the files…' : `Checking ${pluralize(decided, 'answer')}…`}</Loading>
           ) : current === undefined ? (
             <SummaryScreen screen={screen} show={show} />
           ) : (

@@ -1,8 +1,9 @@
 /** The connections that wait for their owners, by team, with the days left and a sheet to send. */
 import { ArrowRight } from 'lucide-react'
-import type { ReactNode } from 'react'
+import { type ReactNode, useState } from 'react'
 import { Link } from 'wouter'
 import { pluralize } from '#base/text'
+import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
 import type { WaitingTeam } from '#query/inbox/list-teams'
 import { chosenOf, pendingOf, stepsOf, toggleRow } from '#query/inbox/review-session'
 import { CopyButton } from '../parts/copy-button'
@@ -76,10 +77,23 @@ function Team({ team, canDecide }: { readonly team: WaitingTeam; readonly canDec
   const { owner, rows, calendar, sheet } = team
   const [session, store] = useSession()
   const chosen = chosenOf(session)
+  const [reason, setReason] = useState('')
+  const choose = (row: InboxRow, answer: InboxAnswer): void => {
+    store.update(toggleRow(chosen, row, answer, reason.trim() || undefined))
+    setReason('')
+  }
   return (
     <section className="box padded stack tight" aria-label={`Team ${owner}`}>
       <div className="row wrap">
         <h2 className="spacer">Team {owner}</h2>
+        <input
+          size={36}
+          aria-label={`Reason for the next answer of team ${owner}`}
+          placeholder="Reason for your next answer (optional)"
+          maxLength={500}
+          value={reason}
+          onChange={(event) => setReason(event.target.value)}
+        />
         <CopyButton label="Copy the sheet" text={sheet} />
       </div>
       <table className="row-table">
@@ -108,7 +122,7 @@ function Team({ team, canDecide }: { readonly team: WaitingTeam; readonly canDec
                 <RowButtons
                   answers={row.answers}
                   chosen={chosen}
-                  choose={canDecide ? (answer) => store.update(toggleRow(chosen, row, answer)) : undefined}
+                  choose={canDecide ? (answer) => choose(row, answer) : undefined}
                 />
                 <RowEffect row={row} chosen={chosen} isBrief={false} />
               </td>

@@ -1,16 +1,15 @@
 /** The page frame: navigation, server status and the current view. */
 
-import { LogOut } from 'lucide-react'
 import { type ReactNode, Suspense } from 'react'
 import { Link, Redirect, useLocation } from 'wouter'
 import { printDuration } from '#base/print-duration'
-import { hasToken, isUnauthorized, setToken } from '../api/client'
+import { hasToken, isUnauthorized } from '../api/client'
 import { useServer } from '../api/use-server'
-import { IconButton } from '../parts/controls'
 import { ErrorState, Loading, Notice } from '../parts/states'
 import { CrashBoundary } from './crash-boundary'
 import { Navigation } from './navigation'
 import { SignIn } from './sign-in'
+import { SignOut } from './sign-out'
 import { ThemeButton } from './theme-button'
 import { useUrl } from './use-url'
 import { viewPathOf } from './view-path'
@@ -53,9 +52,7 @@ export function App(): ReactNode {
           <span className="muted clip">{server.data?.source}</span>
         )}
         <ThemeButton />
-        {hasToken() && server.data?.review !== 'checkout' && (
-          <IconButton label="Sign out" icon={LogOut} onClick={() => setToken(null)} />
-        )}
+        {hasToken() && server.data?.review !== 'checkout' && <SignOut />}
       </header>
       <main>
         <h1 className="visually-hidden">{current?.title ?? 'Portolan'}</h1>

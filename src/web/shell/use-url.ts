@@ -28,7 +28,8 @@ export function useUrl(): UrlState {
     return {
       params,
       ...selectionOf(params),
-      update: (changes, options) => navigate(path + changed(location.search, changes), options),
+      update: (changes, options) =>
+        navigate(path + changed(location.search, changes), { ...options, state: history.state }),
       link: (to, changes) => to + changed('', { since, until, ...changes }),
     }
   }, [search, path, navigate])

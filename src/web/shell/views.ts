@@ -12,6 +12,7 @@ const AccessView = lazy(async () => ({ default: (await import('../access/access-
 const FlowsView = lazy(async () => ({ default: (await import('../flows/flows-view')).FlowsView }))
 const PolicyView = lazy(async () => ({ default: (await import('../policy/policy-view')).PolicyView }))
 const PathView = lazy(async () => ({ default: (await import('../path/path-view')).PathView }))
+const OwnProblems = lazy(async () => ({ default: (await import('../health/own-problems')).OwnProblems }))
 
 export const tabIcons = { Overview: Gauge, Review: Inbox, Traffic: Waypoints, Problems: Siren } as const
 
@@ -20,8 +21,8 @@ export type View = {
   readonly tab: keyof typeof tabIcons
   readonly title: string
   readonly Page: ComponentType
-  /** What the server must offer: the home page, a review or none, or more than the review of a checkout. */
-  readonly needs: 'overview' | 'review' | 'noReview' | 'traffic' | 'nothing'
+  /** What the server must offer: the home page, a review or none, more than the review of a checkout, or the whole cluster's analysis. */
+  readonly needs: 'overview' | 'review' | 'noReview' | 'traffic' | 'analysis' | 'nothing'
   /** Set if it opens only from another view. */
   readonly isDetail?: boolean
 }
@@ -37,8 +38,9 @@ const views: readonly View[] = [
   { path: '/access', tab: 'Traffic', title: 'Access', Page: AccessView, needs: 'review' },
   { path: '/policy', tab: 'Traffic', title: 'Policies', Page: PolicyView, needs: 'traffic', isDetail: true },
   // The path is not `/health`, because that is the broker's probe endpoint.
-  { path: '/checks', tab: 'Problems', title: 'Problems', Page: PathView, needs: 'traffic' },
-  { path: '/path', tab: 'Problems', title: 'Explain', Page: PathView, needs: 'traffic', isDetail: true },
+  { path: '/checks', tab: 'Problems', title: 'Problems', Page: PathView, needs: 'analysis' },
+  { path: '/checks', tab: 'Problems', title: 'Problems', Page: OwnProblems, needs: 'noReview' },
+  { path: '/path', tab: 'Problems', title: 'Explain', Page: PathView, needs: 'analysis', isDetail: true },
 ]
 
 export function viewsOf(server: ServerRecord | undefined): readonly View[] {
@@ -48,6 +50,7 @@ export function viewsOf(server: ServerRecord | undefined): readonly View[] {
     review: server.review !== undefined,
     noReview: server.review === undefined,
     traffic: server.review !== 'checkout',
+    analysis: server.review === 'archive',
     nothing: true,
   }
   return views.filter(({ needs }) => offers[needs])

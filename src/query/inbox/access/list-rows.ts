@@ -12,7 +12,7 @@ import { printAccessPorts } from '#policies/access/access-text'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfNeed, idsOfNeed } from '#policies/decisions/ids'
-import { patternOfNeed } from '#policies/decisions/pattern-of-need'
+import { endOfOwner, patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { isUnexplained } from '#policies/items/irregularity'
 import { countSuccesses, countUse } from '#policies/needs/count-use'
 import { isDeclared, isRecorded, type Need, type Side } from '#policies/needs/need'
@@ -20,7 +20,7 @@ import { parsePattern } from '#policies/patterns/parse-pattern'
 import { type Pattern, type PatternEnd, printEnd, printPorts } from '#policies/patterns/pattern'
 import { everyPort, intersectPorts, singlePort, subtractPorts, unitePorts } from '#policies/patterns/port-sets'
 import { whyUnwritable } from '#policies/plans/choose-patterns'
-import type { PathStep } from '#policies/reach/find-paths'
+import { findPaths, type PathStep } from '#policies/reach/find-paths'
 import { isSingleAddress } from '#policies/reach/population'
 import type { PodOwner } from '#policies/record/pod-owners'
 import {
@@ -33,6 +33,7 @@ import {
   titleAt,
 } from '#policies/review/allowed-steps'
 import { counted } from '#policies/words/phrases'
+import { listAbsentPeers } from './absent-peers'
 import { type AccessAction, type Connection, patternOfConnection } from './access-change'
 import { describeRules, type RowRule, type RuleSources } from './describe-rules'
 import { endsAt, hasAnyPort, hasMember, ownersWithEnd, portRangesOf, titleOfEnd, wordLine } from './match-lines'
@@ -72,7 +73,14 @@ export function listRows(setting: RowSetting, steps: readonly PathStep[]): reado
   const lines = assessment.decisions.access.lines.filter((line) =>
     pods.some((pod) => hasMember(line, otherSide[side], pod)),
   )
-  const allowed = steps.flatMap((step) => rowsOfStep(setting, step, lines))
+  const ownName = endOfOwner(assessment.inventory, owner)
+  const amongReplicas = [...findPaths(population, { client: ownName, server: ownName, ports: undefined }, 1)].flat()
+  const allowed = [
+    ...steps.flatMap((step) => rowsOfStep(setting, step, lines)),
+    // In an open namespace, every workload can call itself. That is worth a row only if a rule says so.
+    ...amongReplicas.flatMap((step) => rowsOfStep(setting, step, lines)).filter(({ rules }) => rules.length > 0),
+    ...listAbsentPeers(setting),
+  ]
   const denials = under === 'files' ? lines.filter(({ verb }) => verb === 'deny') : []
   const others = [...undecidedRows(setting), ...blockedRows(setting, denials)]
   return [...allowed, ...others.toSorted((a, b) => compareText(b.state, a.state) || compareText(a.peer, b.peer))]

@@ -26,7 +26,7 @@ export function hasMember(line: AccessLine, side: Side, member: Member): boolean
   return endsAt(line, side).some((end) => selects(end, member))
 }
 
-function selects(end: AccessEnd, { endpoint, of }: Member): boolean {
+export function selects(end: AccessEnd, { endpoint, of }: Member): boolean {
   switch (end.kind) {
     case 'everyone':
       return true
