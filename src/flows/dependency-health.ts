@@ -189,7 +189,11 @@ function describe(flows: DependencyFlows, measure: Measure, health: Health): Ass
   const end = isCurrent(state) ? Number.POSITIVE_INFINITY : lastFailure
   const inRun = ({ first, last }: { first: Instant; last: Instant }): boolean => last >= since && first <= end
   const run = memoize((history: FlowHistory) => measure.failures(history).filter(inRun))
-  const partOf = (name: string, histories: readonly FlowHistory[], tallies = flatMapped(histories, run)): Part => {
+  const partOf = (
+    name: string,
+    histories: readonly FlowHistory[],
+    tallies: readonly FailureTally[] = flatMapped(histories, run),
+  ): Part => {
     const unopened = countOf(tallies.filter(({ kind }) => isHandshakeFailure(kind)))
     const opened = countOf(flatMapped(histories, measure.opened).filter(inRun))
     // A failure that only continues has no count.

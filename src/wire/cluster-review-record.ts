@@ -10,7 +10,7 @@ const direction = enumSchema(
 const verb = enumSchema(['allow', 'deny', 'remove', 'ask'], 'The flag of policy review that makes this decision')
 const texts = Type.Array(Type.String())
 
-const Decision = Type.Object(
+export const Decision = Type.Object(
   {
     verb,
     id: Type.String({
@@ -43,7 +43,7 @@ const Decision = Type.Object(
   { additionalProperties: false },
 )
 
-const scopeFields = {
+export const scopeFields = {
   start: Type.Optional(
     Type.Array(Type.String({ maxLength: 253 }), { maxItems: 5000, description: 'The namespaces to close, or all' }),
   ),
@@ -71,48 +71,13 @@ export const ClusterReviewRequest = Type.Object(
   { additionalProperties: false, description: 'A server with a checkout ignores directory and files' },
 )
 
-const action = enumSchema(['allow', 'block', 'remove', 'unblock'], 'What to do with the connection')
+export const action = enumSchema(['allow', 'block', 'remove', 'unblock'], 'What to do with the connection')
 
-const connectionFields = {
+export const connectionFields = {
   client: Type.String(),
   server: Type.String(),
   ports: Type.String({ description: 'As in a pattern. Empty for every port.' }),
 }
-
-const wordedFields = {
-  ...Decision.properties,
-  title: Type.String(),
-  text: Type.String(),
-  step: Type.Optional(Type.String()),
-  change: Type.Optional(Type.Object({ ...connectionFields, action })),
-  isException: Type.Optional(Type.Boolean()),
-}
-
-const savedAnswers = Type.Array(
-  Type.Object({
-    ...wordedFields,
-    round: Type.Integer({ minimum: 0 }),
-    savedAt: Type.Optional(nullableText('Null if the time is unknown')),
-    scope: Type.Optional(Type.String()),
-  }),
-)
-
-export const SavedAnswerList = Type.Object({ answers: savedAnswers }, { additionalProperties: false })
-
-export const ChangedSession = Type.Object(
-  {
-    revision: Type.String({ description: 'That of the session which the page has changed' }),
-    ...scopeFields,
-    decisions: savedAnswers,
-    checkedRounds: Type.Integer({ minimum: 0 }),
-    skipped: texts,
-    refused: Type.Array(Type.Object({ decision: Type.Object(wordedFields), message: Type.String() })),
-    unfit: Type.Array(Type.String(), { description: 'The keys of the unfit answers that stay saved' }),
-    listsUsual: Type.Optional(Type.Boolean()),
-    keepsWritten: Type.Boolean({ description: 'False once the last write is no longer the latest step' }),
-  },
-  { additionalProperties: false },
-)
 
 const blocks = Type.Array(Type.Object({ kind: Type.String() }, { additionalProperties: true }), {
   description: 'Lines for a person, as the terminal lays them out',
@@ -406,7 +371,6 @@ export const ChangePreviewRecord = Type.Object({
 
 export const WrittenFiles = Type.Object({ written: texts })
 
-export type ChangedSession = Static<typeof ChangedSession>
 export type ClusterReviewRequest = Static<typeof ClusterReviewRequest>
 export type ReviewFilesRecord = Static<typeof ReviewFilesRecord>
 export type WrittenFiles = Static<typeof WrittenFiles>

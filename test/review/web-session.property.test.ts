@@ -15,7 +15,7 @@ import {
   withoutDecision,
   withRefusal,
 } from '#query/inbox/review-session'
-import { openSharedSession } from '../../src/web/review/shared-session'
+import { openSessionClient } from '../../src/web/review/session-client'
 import { quietIo } from '../support/run-words'
 import { statedCluster } from '../support/stated-cluster'
 
@@ -68,7 +68,7 @@ async function start(cluster: Cluster) {
     if (!response.ok) throw new Error(reply.detail)
     return reply
   }
-  const tabs = [0, 1].map(() => ({ shared: openSharedSession(post, () => {}), linesDigest: '', saw: [] as string[] }))
+  const tabs = [0, 1].map(() => ({ shared: openSessionClient(post, () => {}), linesDigest: '', saw: [] as string[] }))
   return { stop: server.stop, post, tabs }
 }
 

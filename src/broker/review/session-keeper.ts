@@ -22,7 +22,7 @@ import {
 } from '#query/inbox/review-session'
 import { keyOfListed, type ListedAnswer, listSavedAnswers } from '#query/inbox/word-saved-answers'
 import { type AnswerStore, placeOf, type ReviewProgress, subjectOfAnswer } from '#sources/policies/saved-answers'
-import type { ChangedSession } from '#wire/cluster-review-record'
+import type { ChangedSession } from '#wire/review-session-record'
 import type { Inbox } from './open-inbox'
 
 export type SessionKeeper = {

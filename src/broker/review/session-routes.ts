@@ -1,6 +1,6 @@
 /** The routes with which the tabs of `--web` and of a recording share their session. The chart's broker has none of them. */
 
-import { ChangedSession, SavedAnswerList } from '#wire/cluster-review-record'
+import { ChangedSession, SavedAnswerList } from '#wire/review-session-record'
 import type { App } from '../app'
 import type { Scope } from '../auth/tokens'
 import { reviewBodyLimit } from './review-routes'

@@ -17,9 +17,10 @@ import { needsOfStep, pathsAround, shortNameOf, titleAt } from '#policies/review
 import type { FactLine } from '#policies/words/layout'
 import { counted } from '#policies/words/phrases'
 import { wordPlaces } from '#policies/words/place-words'
+import type { AccessRow, RowSetting } from './access/access-row'
 import { describeRules } from './access/describe-rules'
 import { findWorkload } from './access/find-workload'
-import { type AccessRow, listRows, type RowSetting } from './access/list-rows'
+import { listRows } from './access/list-rows'
 
 export type AccessQuestion = {
   /** `NAMESPACE/NAME` or `NAMESPACE/KIND/NAME` */

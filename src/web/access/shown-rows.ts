@@ -1,6 +1,6 @@
 /** Lays the user's changes over the rows, so that a row changes at once, and the server's check can follow. */
 import { type ConnectionChange, patternOfConnection } from '#query/inbox/access/access-change'
-import type { AccessRow } from '#query/inbox/access/list-rows'
+import type { AccessRow } from '#query/inbox/access/access-row'
 import type { UndoStep } from '#query/inbox/review-session'
 import type { SideName } from './access-diagram'
 

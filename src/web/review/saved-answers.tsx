@@ -8,8 +8,8 @@ import { keyOfListed, type ListedAnswer } from '#query/inbox/word-saved-answers'
 import { postUntyped } from '../api/client'
 import { ConfirmButton } from '../parts/confirm-button'
 import { ErrorState, Loading, Notice } from '../parts/states'
+import { sessionPath } from './session-client'
 import { useSession } from './session-store'
-import { sessionPath } from './shared-session'
 
 const countDecisions = (answers: readonly ListedAnswer[]): number => answers.flatMap((one) => one.decisions).length
 

@@ -6,7 +6,7 @@ import type { ServerRecord } from '#wire/map-record'
 import { basePath, postUntyped } from '../api/client'
 import { useServer } from '../api/use-server'
 import type { LoadedFiles } from './load-files'
-import { openSharedSession, type SharedSession } from './shared-session'
+import { openSessionClient, type SessionClient } from './session-client'
 
 export type TabSession = ReviewSession & {
   /** False until the server has sent its session. */
@@ -24,7 +24,7 @@ export type TabSession = ReviewSession & {
   readonly readProblem: string | undefined
 }
 
-export type SessionStore = Pick<SharedSession, 'sync' | 'call'> & {
+export type SessionStore = Pick<SessionClient, 'sync' | 'call'> & {
   readonly session: () => TabSession
   readonly update: (change: SessionChange) => void
   /** Remembers the lines of the screen that this tab shows. */
@@ -116,8 +116,8 @@ function openStore(server: ServerRecord | undefined): SessionStore {
 const pollMs = 2000
 
 /** The server of a checkout or of a recording has the session. A visible tab asks it for changes. */
-function followServer({ review, source }: ServerRecord, onChange: () => void): SharedSession {
-  const session = openSharedSession(postUntyped, onChange)
+function followServer({ review, source }: ServerRecord, onChange: () => void): SessionClient {
+  const session = openSessionClient(postUntyped, onChange)
   const poll = async (): Promise<void> => {
     if (!document.hidden || session.state().kept === undefined) await session.sync()
     setTimeout(poll, pollMs)
@@ -131,7 +131,7 @@ function followServer({ review, source }: ServerRecord, onChange: () => void): S
 }
 
 /** Moves the answers that release 0.9.0 kept in this browser to the server. That release had a key for each directory and command. */
-async function adoptOldAnswers(session: SharedSession, directory: string): Promise<void> {
+async function adoptOldAnswers(session: SessionClient, directory: string): Promise<void> {
   const prefix = `portolan-cluster-review:${directory} portolan policy review `
   for (const key of Object.keys(localStorage).filter((one) => one.startsWith(prefix))) {
     const answers: unknown = undefinedOnError(() => JSON.parse(localStorage.getItem(key) ?? '').decisions)
@@ -142,7 +142,7 @@ async function adoptOldAnswers(session: SharedSession, directory: string): Promi
 }
 
 /** The chart's broker stores nothing, so its decisions end with the tab, as its token and its loaded files do. */
-function keepInTab(onChange: () => void): SharedSession {
+function keepInTab(onChange: () => void): SessionClient {
   let session: ReviewSession = { ...emptySession, ...read<ReviewSession>(sessionKey) }
   return {
     state: () => ({

@@ -7,7 +7,7 @@ import type { AccessEnd } from '#policies/access/access'
 import { accessOf, editablePoliciesIn, type RuleAccess } from '#policies/access/access-of'
 import { printAccessPorts } from '#policies/access/access-text'
 import { presentOwnersOf } from '#policies/reach/population'
-import type { AccessRow, RowSetting } from './list-rows'
+import type { AccessRow, RowSetting } from './access-row'
 import { selects, titleOfEnd } from './match-lines'
 
 export function listAbsentPeers({ population, owner, side }: RowSetting): readonly AccessRow[] {

@@ -15,7 +15,7 @@ import { idOfNeed, idsOfNeed } from '#policies/decisions/ids'
 import { endOfOwner, patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { isUnexplained } from '#policies/items/irregularity'
 import { countSuccesses, countUse } from '#policies/needs/count-use'
-import { isDeclared, isRecorded, type Need, type Side } from '#policies/needs/need'
+import { isDeclared, isRecorded, type Need } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { type Pattern, type PatternEnd, printEnd, printPorts } from '#policies/patterns/pattern'
 import { everyPort, intersectPorts, singlePort, subtractPorts, unitePorts } from '#policies/patterns/port-sets'
@@ -34,35 +34,10 @@ import {
 } from '#policies/review/allowed-steps'
 import { counted } from '#policies/words/phrases'
 import { listAbsentPeers } from './absent-peers'
-import { type AccessAction, type Connection, patternOfConnection } from './access-change'
-import { describeRules, type RowRule, type RuleSources } from './describe-rules'
+import { type Connection, patternOfConnection } from './access-change'
+import type { AccessRow, RowSetting } from './access-row'
+import { describeRules, type RowRule } from './describe-rules'
 import { endsAt, hasAnyPort, hasMember, ownersWithEnd, portRangesOf, titleOfEnd, wordLine } from './match-lines'
-
-export type AccessRow = {
-  /** An `uncertain` connection may or may not be allowed. An `undecided` one is recorded or declared, and has no rule. */
-  readonly state: 'allowed' | 'uncertain' | 'waiting' | 'blocked' | 'undecided'
-  readonly peer: string
-  /** `NAMESPACE/KIND/NAME`, if the peer is a workload. */
-  readonly workload: string | null
-  readonly ports: string
-  /** One sentence for each decision, reason, declaration and foreign policy. */
-  readonly why: readonly string[]
-  readonly lastUse: string
-  /** The number of its connections, and of its failed attempts. */
-  readonly traffic: string
-  readonly rules: readonly RowRule[]
-  /** Null if no pattern names it. */
-  readonly connection: Connection | null
-  /** The ids of the recorded or declared connections that make it up. */
-  readonly ids: readonly string[]
-  readonly actions: readonly AccessAction[]
-}
-
-export type RowSetting = RuleSources & {
-  readonly owner: PodOwner
-  /** The end at which the peers are. */
-  readonly side: Side
-}
 
 const otherSide = { source: 'target', target: 'source' } as const
 

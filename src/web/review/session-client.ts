@@ -5,7 +5,7 @@ import { keyOfListed } from '#query/inbox/word-saved-answers'
 
 export const sessionPath = '/api/v1/cluster-review/session'
 
-export type SharedState = {
+export type SessionClientState = {
   /** Undefined until the server has answered. Its session has the changes that are on their way. */
   readonly kept: KeptSession | undefined
   readonly isSending: boolean
@@ -15,8 +15,8 @@ export type SharedState = {
   readonly hasDropped: boolean
 }
 
-export type SharedSession = {
-  readonly state: () => SharedState
+export type SessionClient = {
+  readonly state: () => SessionClientState
   /** Resolves once the server has the change, or it is taken back. */
   readonly change: (change: SessionChange) => Promise<void>
   /** Reads the changes of other tabs, and makes the server look at its files. */
@@ -27,7 +27,7 @@ export type SharedSession = {
 
 type Post = <Body>(path: string, body: object) => Promise<Body>
 
-export function openSharedSession(post: Post, onChange: () => void): SharedSession {
+export function openSessionClient(post: Post, onChange: () => void): SessionClient {
   let kept: KeptSession | undefined
   let unsent: readonly SessionChange[] = []
   let problem: string | undefined
