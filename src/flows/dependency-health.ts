@@ -184,33 +184,46 @@ export function stuckReaderMicros({ kind, failed, signals, serverSignals }: Depe
   return isOther ? undefined : (serverSignals?.clientZeroWindowMicros ?? signals?.clientZeroWindowMicros)
 }
 
+type TalliedHistories = { readonly histories: readonly FlowHistory[]; readonly tallies: readonly FailureTally[] }
+
 function describe(flows: DependencyFlows, measure: Measure, health: Health): AssessedDependency {
   const { since, lastFailure, state, attempts, failed, failures } = health
   const end = isCurrent(state) ? Number.POSITIVE_INFINITY : lastFailure
   const inRun = ({ first, last }: { first: Instant; last: Instant }): boolean => last >= since && first <= end
   const run = memoize((history: FlowHistory) => measure.failures(history).filter(inRun))
-  const partOf = (
-    name: string,
-    histories: readonly FlowHistory[],
-    tallies: readonly FailureTally[] = flatMapped(histories, run),
-  ): Part => {
-    const unopened = countOf(tallies.filter(({ kind }) => isHandshakeFailure(kind)))
-    const opened = countOf(flatMapped(histories, measure.opened).filter(inRun))
+  /** Takes each count from the record that has the most. */
+  const partOfRecords = (name: string, records: readonly TalliedHistories[]): Part => {
+    const most = (count: (record: TalliedHistories) => number): number => Math.max(...records.map(count))
+    const unopened = most(({ tallies }) => countOf(tallies.filter(({ kind }) => isHandshakeFailure(kind))))
+    const opened = most(({ histories }) => countOf(flatMapped(histories, measure.opened).filter(inRun)))
     // A failure that only continues has no count.
-    const failed = Math.max(countOf(tallies), Math.min(1, tallies.length))
+    const failed = most(({ tallies }) => Math.max(countOf(tallies), Math.min(1, tallies.length)))
     return { name, failed, attempts: Math.max(failed, unopened + opened) }
   }
+  const partOf = (name: string, histories: readonly FlowHistory[]): Part =>
+    partOfRecords(name, [{ histories, tallies: flatMapped(histories, run) }])
   const failuresByBackend = new Map<string, readonly FailureTally[]>()
+  // The comparison of the backends weighs the records of both ends.
+  const compared = new Map<string, Part>()
   const backends = [...groupBy([...flows.own, ...flows.atServers], ({ flow }) => serverAddressOf(flow))]
     .flatMap(([address, histories]) => {
       if (address === undefined) return []
-      const known = flatMapped(histories, run)
       const isRefusal = (one: FailureTally): boolean => one.kind === 'refused' && inRun(one)
       // Of a refused call to a Service, only the server's record names the backend.
-      const atServer = failures.refused ? flatMapped(histories, failuresOf).filter(isRefusal) : []
-      const tallies = known.some(isRefusal) ? known : [...known, ...atServer]
+      const addsRefusals = Boolean(failures.refused) && !flatMapped(histories, run).some(isRefusal)
+      const talliesOf = (some: readonly FlowHistory[]): readonly FailureTally[] => [
+        ...flatMapped(some, run),
+        ...(addsRefusals ? flatMapped(some, failuresOf).filter(isRefusal) : []),
+      ]
+      const tallies = talliesOf(histories)
       failuresByBackend.set(address, tallies)
-      const { name: _name, ...counts } = partOf(address, histories, tallies)
+      compared.set(address, partOfRecords(address, [{ histories, tallies }]))
+      // Both ends can record one connection.
+      const ends = [...groupBy(histories, ({ flow }) => flow.direction).values()]
+      const { name: _name, ...counts } = partOfRecords(
+        address,
+        ends.map((end) => ({ histories: end, tallies: talliesOf(end) })),
+      )
       const { responses, responseMicros = 0 } = signalsSince(histories.filter(isSameSideAs(flows)), since) ?? {}
       const latency = responses && { responseMillis: Math.round(responseMicros / responses / 100) / 10 }
       return counts.attempts > 0 || tallies.length > 0
@@ -221,7 +234,9 @@ function describe(flows: DependencyFlows, measure: Measure, health: Health): Ass
   const partsBy = (nameOf: (flow: StoredFlow) => string | undefined): readonly Part[] =>
     [...groupBy(flows.own, ({ flow }) => nameOf(flow))].flatMap(([name, some]) => (name ? partOf(name, some) : []))
   const isEgress = flows.own[0].flow.direction === 'EGRESS'
-  const backend = differing(backends.map((one) => ({ ...one, name: one.pod ?? one.address })))
+  const backend = differing(
+    backends.map((one) => ({ ...one, ...compared.get(one.address), name: one.pod ?? one.address })),
+  )
   const client = isEgress ? differing(partsBy(({ pod }) => `${pod.namespace}/${pod.name}`)) : undefined
   const node = isEgress && client?.length !== 1 ? differing(partsBy(({ detail }) => detail?.node)) : undefined
   const outlier =

@@ -211,7 +211,7 @@ test('a token for one namespace is offered only what it may use', async () => {
   await textOf(page.getByRole('main')).toContain('This token reads only some namespaces')
   expect(await button(page, 'Explain').count()).toBe(0)
   await link(page, 'Review').click()
-  await textOf(page.getByRole('main')).toContain('portolan policy review')
+  await textOf(page.getByRole('main')).toContain('Your namespaces')
   expect(forbidden).toEqual([])
 })
 

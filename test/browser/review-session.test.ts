@@ -204,9 +204,9 @@ test('with only ingress, an upload that the review does not judge is not called 
 test('a team answers with a reason, and learns that only other teams have open items', async () => {
   const directory = newDirectory()
   await runWords(['policy', 'review', directory, ...shop, '--allow', 'usual', '--ask', '548c4bc7'])
-  const other = await serveReview([directory, ...shop, '--owner', 'edge'])
+  const other = await serveReview([directory, ...shop.with(0, '--start'), '--owner', 'edge'])
   await textOf(summary((await open(other.review)).page)).toMatch(
-    /^NOT READY Your team has no open question\. .* without --owner/,
+    /^NOT READY Team edge has no open question\. .* other open items/,
   )
 
   const { url } = await serveReview([directory, ...shop])

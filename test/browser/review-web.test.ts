@@ -241,7 +241,7 @@ test('saved answers are listed with their date, and each one that the files cont
   const pulled = ['--allow', 'febf6d34', '--ask', '548c4bc7', '--allow', 'usual']
   await runWords(['policy', 'review', directory, ...shop, ...pulled])
 
-  const { review } = await serve(directory, ...shop)
+  const { review, stop } = await serve(directory, ...shop)
   const { page } = await open(review)
   await textOf(savedAnswers(page)).toMatch(/\d{4}-\d\d-\d\d\s+shop\/web → shop\/db:5432\s+Your answer: Block/)
   expect(await allViolations(page)).toEqual([])
@@ -255,12 +255,13 @@ test('saved answers are listed with their date, and each one that the files cont
   await textOf(summary(page)).toMatch(/^READY.*Wrote/s)
   const lines = expandLines(readTree(directory)['portolan-access.txt']).match(/^(deny|wait) \w+/gm)
   expect(lines.sort()).toEqual(['deny febf6d34', 'wait 548c4bc7'])
-  await textOf(summary((await open(review)).page)).toMatch(/^READY.*No file changes/s)
+  await stop()
+  await textOf(summary((await open((await serve(directory, ...shop)).review)).page)).toMatch(/^READY.*No file changes/s)
 })
 
 test('the answers that 0.9.0 kept in the browser are resumed, unless they allow an address', async () => {
   const directory = newDirectory()
-  const { url, review } = await serve(directory, ...shop)
+  const { url, review, stop } = await serve(directory, ...shop)
   // The digests are those that 0.9.0 computes for this input.
   const decisions = [
     ['deny', 'febf6d34', 'ec474f23c9a9'],
@@ -283,7 +284,8 @@ test('the answers that 0.9.0 kept in the browser are resumed, unless they allow 
   await button(page, 'Write files').click()
   await textOf(summary(page)).toMatch(/^READY.*Wrote/s)
   expect(expandLines(readTree(directory)['portolan-access.txt'])).toMatch(/^deny febf6d34/m)
-  await textOf(summary((await open(review)).page)).toMatch(/^READY.*No file changes/s)
+  await stop()
+  await textOf(summary((await open((await serve(directory, ...shop)).review)).page)).toMatch(/^READY.*No file changes/s)
 })
 
 test('files that cannot be written are not READY until that is repaired', async () => {
@@ -323,7 +325,8 @@ test('an answer that cannot be saved is reported, and is saved once that is poss
 test('the files are written although the record is gone, and their answers are not offered again', async () => {
   const copy = `${newDirectory()}.jsonl`
   cpSync(flows, copy)
-  const { review } = await serve(newDirectory(), '-n', own, '--flows', copy)
+  const directory = newDirectory()
+  const { review, stop } = await serve(directory, '-n', own, '--flows', copy)
   const { page } = await open(review)
   await answerAll(page)
   rmSync(copy)
@@ -331,7 +334,10 @@ test('the files are written although the record is gone, and their answers are n
   await textOf(summary(page).locator('.bad-text')).toContain(copy)
   await button(page, 'Write files').click()
   await textOf(summary(page)).toMatch(/^READY.*Wrote.*portolan policy apply/s)
-  await textOf(summary((await open(review)).page)).toMatch(/^READY.*No file changes/s)
+  await stop()
+  await textOf(summary((await open((await serve(directory, '-n', own)).review)).page)).toMatch(
+    /^READY.*No file changes/s,
+  )
 })
 
 test('a decision survives a reload and can be undone, and a refused one returns with its cause', async () => {

@@ -8,6 +8,7 @@ import type { Review } from '#policies/review/summarize-review'
 import { isBlocking } from '#wire/review-sections'
 import type { AnyItem } from './item-words'
 import { isBrokenNow } from './lay-out-items'
+import { verdictOfOthers } from './lay-out-sheet'
 import { isNewTraffic, wordLargestNewTraffic, wordNewTrafficCount } from './new-traffic-words'
 import { counted, printCount } from './phrases'
 
@@ -172,10 +173,7 @@ function countItems(review: Review, items: readonly AnyItem[], unit: CountedUnit
   if (unit === 'questions' && open > 0) return [...failures, `${counted(open, 'question is', 'questions are')} open.`]
   // The questions of `--owner` are only those of one team.
   if (unit === 'questions' && review.sheet !== undefined && questions + usual > 0)
-    return [
-      ...failures,
-      `Your team has no open question. To see the other ${counted(questions + usual, 'item')}, start the review without --owner.`,
-    ]
+    return [...failures, `Team ${review.sheet.owner} has no open question.`, verdictOfOthers]
   if (questions > maxListedItems) return [...failures, `${counted(open, 'question')} to answer.`]
   const sentences = [
     ...failures,

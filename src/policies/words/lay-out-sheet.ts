@@ -10,6 +10,8 @@ import { type Block, field, gap } from './layout'
 import { counted, dayOf } from './phrases'
 import { verdictBlock, wordWritten } from './summary-words'
 
+export const verdictOfOthers = 'The verdict is that of the whole review, which has other open items.'
+
 type SheetLayout = {
   readonly command: string
   readonly written: readonly string[]
@@ -33,7 +35,7 @@ export function layOutSheet(
   return [
     verdictBlock(status, [
       `Team ${sheet.owner} has ${hasWork ? joinWithLimit(counts, 2) : 'nothing'} to answer.`,
-      ...(isForOthers ? ['The verdict is that of the whole review, which has other open items.'] : []),
+      ...(isForOthers ? [verdictOfOthers] : []),
     ]),
     ...field('Wrote', wordWritten(written)),
     ...field('Deleted', deleted),

@@ -183,7 +183,7 @@ function Actions({ screen: { changedFiles, readAt, status, writeProblem }, files
           <GitPullRequest /> Pull request text
         </button>
         <span className="muted" role="status">
-          {written !== undefined
+          {written !== undefined && changedFiles === 0
             ? `Wrote ${pluralize(written.paths.length, 'file')}. ${nextStep}`
             : changedFiles === 0
               ? 'No file changes.'
