@@ -77,7 +77,8 @@ export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialog
   // A check of a large cluster takes seconds, so it waits for a pause in the typing.
   const isSettled = useSettled(pattern) === pattern
   const preview = useChangePreview(isSettled ? change : undefined, decisionsWith(''))
-  const offersBlock = action === 'remove' && row?.canBlock === true
+  // Only the row's own connection can be blocked, and not the wider line that has replaced it.
+  const offersBlock = action === 'remove' && row?.canBlock === true && fields === draft
   const wider = preview.data?.wider
   const submit = (event: SubmitEvent): void => {
     event.preventDefault()
