@@ -7,6 +7,7 @@ import { keyOfObject } from '#policies/files/policy-manifest'
 import { deletePolicy } from '#policies/handwritten/delete-policy'
 import { hasNotes } from '#policies/print/own-notes'
 import { editPolicies } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { documentOf, generatedPoliciesOf } from '#policies/reconcile/generated-policies'
 import { isDefaultDeny, rulesOfPolicy, workloadAnnotation } from '#policies/reconcile/own-policies'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
@@ -23,8 +24,8 @@ export function withoutEmptiedPolicies(
   after: Workspace,
   removed: readonly WorkloadLine[] = [],
 ): LinesEdit {
-  const isAffected = (name: string): boolean =>
-    after.get(name)?.files !== before.get(name)?.files || removed.some(({ namespace }) => namespace === name)
+  const edited = editedSince(before, after).paths
+  const isAffected = (name: string): boolean => edited.has(name) || removed.some(({ namespace }) => namespace === name)
   const emptied = new Map(
     compiledNamespacesOf(after, isAffected).flatMap((compiled) => {
       const { name } = compiled.line
