@@ -1,5 +1,5 @@
 /** `policy apply` and `policy print` against a real API server. Every state that a watch sees is evaluated independently. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { admitting, networkPolicy, podManifest } from '../support/apply-model'
@@ -188,6 +188,17 @@ describeLab('policy apply on an API server', () => {
     expect((await run('block shop/web shop/api lines --context lab')).out).toMatch(
       /portolan policy apply lines -n shop --context lab$/m,
     )
+
+    await create(networkPolicy('hotfix', { podSelector: {}, policyTypes: ['Ingress'], ingress: [{}] }))
+    expect(await run('apply lines --yes --wait 0s')).toMatchObject({
+      status: 0,
+      out: expect.stringMatching(/^Others .*shop\/hotfix/m),
+    })
+    await create(networkPolicy('hotfix-out', { podSelector: {}, policyTypes: ['Egress'], egress: [{}] }))
+    expect(await run('apply lines --dry-run')).toMatchObject({
+      status: 1,
+      out: expect.stringMatching(/^Still open The files forbid shop\/web → shop\/api/m),
+    })
   })
 
   test('a reverted policy that kubectl has applied gives status 1, until --adopt deletes it', async () => {
@@ -246,6 +257,24 @@ describeLab('policy apply on an API server', () => {
     const more = ['one', 'two'].map((name) => networkPolicy(name, admitting('web', 'db')))
     await expectRefused([...closed, ...more], 'ResourceQuota shop/few has room for 1 more')
     await lab.api('DELETE', `${quotas}/few`)
+  })
+
+  test('a moved directory ends its trial, and gives status 1 until --adopt deletes what it has left', async () => {
+    writePolicies(lab, 'former', closed)
+    expect((await runInLab(lab, 'policy apply former --yes --wait 0s --trial 1d'.split(' '))).status).toBe(0)
+    rmSync(join(lab.directory, 'former'), { recursive: true })
+    expect(await apply([deny], '--dry-run')).toMatchObject({ out: expect.stringMatching(/^Left .*shop\/api/m) })
+    await expectApplied([deny], '--adopt --end-trial')
+  })
+
+  test('a policy outside the plan that someone deletes during the apply gives status 1', async () => {
+    const web = networkPolicy('web', admitting('web', 'db'))
+    await expectApplied([...closed, web])
+    writePolicies(lab, 'policies', [api, networkPolicy('db', web.spec), networkPolicy('web', db.spec), deny])
+    const running = runInLab(lab, 'policy apply policies --yes --wait 5s'.split(' '))
+    await eventually('the bridge', () => [...present.values()].some(({ metadata }) => metadata.name.startsWith('00-')))
+    await lab.api('DELETE', '/apis/networking.k8s.io/v1/namespaces/shop/networkpolicies/api')
+    expect(await running).toMatchObject({ status: 1, out: expect.stringContaining('NetworkPolicy shop/api') })
   })
 
   test("another directory's policy and Helm's stay, and neither is overwritten", async () => {

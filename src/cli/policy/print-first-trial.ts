@@ -33,7 +33,7 @@ export async function printFirstTrial(
 ): Promise<ExitCode> {
   const { directory, wanted } = opened
   const { objects, context, applied } = await readClusterOrExport(io, flags, namespacesOfOpened(opened))
-  const files = await readDirectoryPolicies(await withReleases(opened, flags, context.cluster))
+  const files = await readDirectoryPolicies(await withReleases(opened, flags, context.cluster), applied)
   const until = printUntil(Date.now() + periodMs)
   const rollout = planRollout(context, applied, {
     ...files,
@@ -50,7 +50,13 @@ export async function printFirstTrial(
     ['crossed', 'ordered-policy', 'unsafe-bridge', 'deletion-drops-egress'].includes(kind),
   )
   if (refusals.length > 0) {
-    const layout = { cluster: '', clusterFlags: clusterOptions(flags), isWide: false, commandWith }
+    const layout = {
+      cluster: '',
+      owner: files.owner.text,
+      clusterFlags: clusterOptions(flags),
+      isWide: false,
+      commandWith,
+    }
     const causes = writeTerminal(
       refusals.flatMap((refusal) => layOutRefusal(refusal, layout)),
       style,

@@ -16,6 +16,7 @@ import { printUntil } from '#policies/trial/trial-marks'
 import { type Block, field } from '#policies/words/layout'
 import { layOutDeployedFiles, layOutRefusal, layOutRollout, type RolloutLayout } from '#policies/words/rollout-words'
 import { writeTerminal } from '#policies/words/write-terminal'
+import { findAdmittedAfterApply } from '#query/applied/admitted-after-apply'
 import { applyCommand, clusterOptions } from '#sources/apply/apply-command'
 import { namespacesOfOpened, readDirectoryPolicies } from '#sources/apply/directory-policies'
 import { openPolicyApi } from '#sources/apply/policy-api'
@@ -84,7 +85,7 @@ export async function runApply(io: Io, directory: string, flags: ApplyCommandFla
   const deploysAll = flags.denyPolicies || flags.trial !== undefined
   const finished = deploysAll ? whole : leaveOutUnfinished(io, whole, { applied, endsTrial: flags.endTrial === true })
   if (finished === undefined) return exitCodes.refused
-  const all = await readDirectoryPolicies(finished, flags.adopt)
+  const all = await readDirectoryPolicies(finished, applied, flags.adopt)
   const files = flags.denyPolicies ? onlyDenyPolicies(all) : all
   requirePolicies(context, files.namespaces)
 
@@ -99,11 +100,15 @@ export async function runApply(io: Io, directory: string, flags: ApplyCommandFla
           files.namespaces.map((namespace) => ({ namespace })),
         )
       : undefined
-  const report = reportRollout(rollout, { owner: files.owner.text, trial, trials, jobDelay: jobDelay ?? null })
+  const admitted = flags.denyPolicies
+    ? []
+    : findAdmittedAfterApply(context, { ...files, ...rollout, applied }, Date.now() * 1000)
+  const owner = files.owner.text
+  const report = reportRollout(rollout, { owner, trial, trials, admitted, jobDelay: jobDelay ?? null })
   const client = objects.live && (await openCluster(io, flags)).client
   try {
     const cluster = client ? `${client.context} (${client.server.origin})` : joinWithLimit(from ?? [])
-    const planned = { rollout, report, layout: layoutOf(directory, flags, cluster) }
+    const planned = { rollout, report, layout: { ...layoutOf(directory, flags, cluster), owner } }
     const isData = isDataFormat(flags.output)
     const print = (blocks: readonly Block[]): void =>
       (isData ? io.err : io.out)(writeTerminal(blocks, terminalStyle(io)))
@@ -142,7 +147,7 @@ function trialActionOf({ trial, endTrial }: ApplyCommandFlags): TrialAction {
   return { kind: endTrial ? 'end' : 'keep' }
 }
 
-function layoutOf(directory: string, flags: ApplyCommandFlags, cluster: string): RolloutLayout {
+function layoutOf(directory: string, flags: ApplyCommandFlags, cluster: string): Omit<RolloutLayout, 'owner'> {
   const { namespace = [], open = [], adopt, trial, endTrial } = flags
   const permits = [
     ...open.map((name) => shellCommand`--open ${name}`),
@@ -196,7 +201,7 @@ async function carryOut(
 ): Promise<ApplyOutcome> {
   invariant(client !== undefined, 'only a dry run reads an export')
   const {
-    rollout: { steps },
+    rollout: { steps, settled },
     report,
     layout,
   } = planned
@@ -210,16 +215,24 @@ async function carryOut(
   const problems = await validateSteps(api, steps, (checked, total) =>
     progress.report(() => `validated ${checked} of ${total} writes`),
   )
-  if (problems.length > 0) return { status: 'refused', text: 'Nothing was written.', problems }
+  if (problems.length > 0) {
+    const advice = field('Next', ['Remove the cause, or apply only the other namespaces with -n.'])
+    return { status: 'refused', text: 'Nothing was written.', problems, advice }
+  }
 
   let written = 0
   const total = steps.reduce((sum, { writes }) => sum + writes.length, 0)
+  const reportInterrupt = (): void => {
+    io.err(`\nInterrupted after ${written} of ${pluralize(total, 'write')}. Repeat this command to finish the work.\n`)
+    process.kill(process.pid, 'SIGINT')
+  }
+  process.once('SIGINT', reportInterrupt)
   const failure = await writeSteps(api, steps, {
     waitMs: flags.wait,
     waitsFirst: report.bridge.leftOver > 0,
     onWait: () => io.err(`waiting ${flags.wait / 1000} s for the network plugin\n`),
     onWrite: (write) => io.err(`[${++written}/${total}] ${describeWrite(write)}\n`),
-  })
+  }).finally(() => process.off('SIGINT', reportInterrupt))
   if (failure !== undefined) {
     const state = flags.bridge ? ['What worked before and is in the files still works.'] : []
     const advice = field('Next', [...state, 'Remove the cause, and repeat this command. It finishes the work.'])
@@ -231,9 +244,9 @@ async function carryOut(
       advice,
     }
   }
-  const differing = await readBack(api, steps)
+  const differing = await readBack(api, steps, settled)
   if (differing.length > 0) {
-    const problem = `The cluster does not have ${joinWithLimit(differing, 5)} as written. An admission webhook, a finalizer or another writer has interfered.`
+    const problem = `The cluster does not have ${joinWithLimit(differing, 5)} as the files have it. An admission webhook, a finalizer or another writer has interfered.`
     return { status: 'differs', text: 'The cluster still differs from the files.', written, problems: [problem] }
   }
   return { ...describeSuccess(report, layout, pluralize(written, 'write')), written }

@@ -23,6 +23,8 @@ export const partAnnotation = 'portolan.dev/part-of'
 
 export type DirectoryPolicies = {
   readonly owner: Owner
+  /** The directories that have been moved or deleted. What they have left in the cluster has no owner. */
+  readonly goneOwners: readonly Owner[]
   /** In the order of `policy print`. */
   readonly files: readonly PolicyObject[]
   /** The `workload` lines of the access files. */
@@ -59,10 +61,14 @@ export type Differences = {
   readonly changes: readonly PlannedChange[]
   /** The policies of this directory's earlier bridge or trial. */
   readonly bridge: readonly PolicyObject[]
-  /** Portolan wrote them, no directory owns them, and these files lack them. */
+  /** Portolan wrote or applied them, no directory owns them, and these files lack them. */
   readonly strays: readonly PolicyObject[]
   /** The files lack them, and their deployer also deploys some of the files. */
   readonly prunable: readonly PolicyObject[]
+  /** A person has applied them in the directory's namespaces, and they stay. */
+  readonly unmanaged: readonly PolicyObject[]
+  /** The applied policies that already equal their files. */
+  readonly settled: readonly PolicyObject[]
 }
 
 export function onlyDenyPolicies(directory: DirectoryPolicies): DirectoryPolicies {
@@ -84,11 +90,14 @@ export function compareWithFiles(applied: readonly PolicyObject[], directory: Di
   const deleted = withFate('deleted').map(
     (before): PlannedChange => ({ key: before.key, before, after: undefined, differs: 'rules' }),
   )
+  const writtenKeys = new Set(written.map(({ key }) => key))
   return {
     changes: [...written, ...deleted],
     bridge: withFate('bridge'),
     strays: withFate('stray'),
     prunable: withFate('prunable'),
+    unmanaged: withFate('unmanaged'),
+    settled: files.flatMap(({ key }) => (writtenKeys.has(key) ? [] : (byKey.get(key) ?? []))),
   }
 }
 
@@ -145,7 +154,7 @@ function changeOf(
   }
 }
 
-type AppliedFate = 'stays' | 'deleted' | 'bridge' | 'stray' | 'prunable'
+type AppliedFate = 'stays' | 'deleted' | 'bridge' | 'stray' | 'prunable' | 'unmanaged'
 
 type ApplyScope = DirectoryPolicies & {
   readonly fileKeys: ReadonlySet<string>
@@ -157,7 +166,8 @@ function fateOf(policy: PolicyObject, scope: ApplyScope): AppliedFate {
   const { namespace, labels, annotations } = policy
   if (scope.unfinished?.includes(namespace)) return 'stays'
   const isInDirectory = scope.namespaces.includes(namespace)
-  const ownerId = labels[ownerMark]
+  const isLeft = scope.goneOwners.some(({ id }) => id === labels[ownerMark])
+  const ownerId = isLeft ? undefined : labels[ownerMark]
   const isOwn = ownerId === scope.owner.id
   const isOwnDenial = enforcedPatternOf(policy) !== undefined || (isOfBridge(policy) && effectOf(policy) === 'denies')
   if (scope.hasOnlyDenyPolicies && !isOwnDenial) return 'stays'
@@ -172,7 +182,8 @@ function fateOf(policy: PolicyObject, scope: ApplyScope): AppliedFate {
   if (ownerId !== undefined) return isOwn ? 'deleted' : 'stays'
   const whole = annotations[partAnnotation]
   if (whole !== undefined && scope.fileKeys.has(policy.key.replace(/[^/ ]*$/, () => whole))) return 'deleted'
-  if (!isOfPortolan(policy) || trialLabel in labels || isolationMark in labels) return 'stays'
+  if (trialLabel in labels || isolationMark in labels) return 'stays'
+  if (!isOfPortolan(policy) && !isLeft) return isInDirectory ? 'unmanaged' : 'stays'
   const guaranteed = enforcedPatternOf(policy)?.split(' ') ?? []
   const isConcerned = isInDirectory || guaranteed.some((end) => scope.namespaces.includes(end.split('/')[0] ?? ''))
   if (!isConcerned && !scope.hasOnlyDenyPolicies) return 'stays'

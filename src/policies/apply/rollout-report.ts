@@ -25,6 +25,13 @@ export type ReportedStep = Pick<Step, 'purpose'> & {
   }[]
 }
 
+/** A denial or a guarantee of the files that policies outside them let through, even after the apply. */
+export type AdmittedDecision = {
+  readonly decision: string
+  readonly example: string
+  readonly policies: readonly string[]
+}
+
 export type RolloutReport = {
   readonly owner: string
   readonly trial: TrialAction
@@ -37,6 +44,9 @@ export type RolloutReport = {
   readonly inexactNamespaces: readonly string[]
   /** Portolan wrote them, no directory owns them, and the files lack them. */
   readonly strays: readonly string[]
+  /** No directory or deployer has them, and they stay beside the files. */
+  readonly unmanaged: readonly string[]
+  readonly admitted: readonly AdmittedDecision[]
   readonly trials: readonly OpenTrial[]
   /** For a new trial: why a closed server can refuse the new pods of a job, which the trial hides. */
   readonly jobDelay: string | null
@@ -44,8 +54,8 @@ export type RolloutReport = {
 }
 
 export function reportRollout(
-  { access, changes, steps, bridge, inexactNamespaces, strays, refusals }: RolloutPlan,
-  given: Pick<RolloutReport, 'owner' | 'trial' | 'trials' | 'jobDelay'>,
+  { access, changes, steps, bridge, inexactNamespaces, strays, unmanaged, refusals }: RolloutPlan,
+  given: Pick<RolloutReport, 'owner' | 'trial' | 'trials' | 'jobDelay' | 'admitted'>,
 ): RolloutReport {
   const files = new Set(changes.map(({ key }) => key))
   const created = steps
@@ -71,6 +81,7 @@ export function reportRollout(
     bridge: { created: created.length, leftOver: bridge.filter((policy) => !isOnTrial(policy)).length },
     inexactNamespaces,
     strays: strays.map(({ key }) => key),
+    unmanaged: unmanaged.map(({ key }) => key),
     refusals,
   }
 }
@@ -87,8 +98,7 @@ export function hasDrift(report: RolloutReport): boolean {
 }
 
 /** Whether a difference remains after the writes. */
-export function outlastsApply({ strays, trials, trial }: RolloutReport): boolean {
-  return (
-    strays.length > 0 || (trial.kind === 'keep' && trials.some(({ kind, isOverdue }) => kind === 'own' && isOverdue))
-  )
+export function outlastsApply({ strays, admitted, trials, trial }: RolloutReport): boolean {
+  const isOverdue = trial.kind === 'keep' && trials.some((open) => open.kind === 'own' && open.isOverdue)
+  return strays.length > 0 || admitted.length > 0 || isOverdue
 }

@@ -9,11 +9,13 @@ import type { ApplyRefusal } from '#policies/apply/find-refusals'
 import type { OpenTrial } from '#policies/apply/list-open-trials'
 import type { ReportedChange, RolloutReport } from '#policies/apply/rollout-report'
 import { type Block, field } from './layout'
-import { counted, dayOf } from './phrases'
+import { counted, dayOf, firstLines } from './phrases'
 import { wordJobDelay } from './trial-words'
 
 export type RolloutLayout = {
   readonly cluster: string
+  /** The name of this directory as an owner. */
+  readonly owner: string
   /** Returns this command with other flags. Without `namespaces`, it keeps those of `-n`. */
   readonly commandWith: (flags: string, namespaces?: readonly string[]) => string
   /** The options that name the cluster to kubectl. */
@@ -53,6 +55,8 @@ export function layOutRollout(report: RolloutReport, layout: RolloutLayout): rea
     ...field('Bridge', wordBridge(report)),
     ...field('Jobs', wordJobDelay(report.jobDelay ?? undefined)),
     ...layOutStrays(report, layout),
+    ...field('Others', wordUnmanaged(report, layout)),
+    ...field('Still open', wordAdmitted(report, layout)),
     ...report.trials.flatMap((open) => layOutOtherTrial(open, layout)),
   ]
 }
@@ -108,18 +112,39 @@ function layOutOwnTrial(open: OpenTrial, { trial }: RolloutReport, { commandWith
   return [{ kind: 'commands', label: 'On trial', intro, commands: [commandWith('--end-trial')] }]
 }
 
-function layOutOtherTrial(open: OpenTrial, { clusterFlags }: RolloutLayout): readonly Block[] {
+function layOutOtherTrial(open: OpenTrial, { clusterFlags, owner }: RolloutLayout): readonly Block[] {
   if (open.kind === 'own') return []
-  if (open.kind === 'other-directory')
-    return field('On trial', [`${wordTrial(open)} It belongs to ${open.owner}, and stays.`])
+  if (open.kind === 'other-directory') {
+    const reason = open.owner === owner ? 'This command leaves out its namespaces' : `It belongs to ${open.owner}`
+    return field('On trial', [`${wordTrial(open)} ${reason}, so it stays.`])
+  }
   const intro = `${wordTrial(open)} This separate trial stays. To end it:`
   return [{ kind: 'commands', label: 'On trial', intro, commands: [open.endCommand + clusterFlags] }]
 }
 
 function layOutStrays({ strays }: RolloutReport, layout: RolloutLayout): readonly Block[] {
   if (strays.length === 0) return []
-  const intro = `Portolan wrote ${listPolicies(strays, layout)}, which the files lack and no directory owns. Unless another directory has the same, delete what is left:`
+  const intro = `Portolan wrote or applied ${listPolicies(strays, layout)}, which the files lack and no directory owns. Unless another directory has the same, delete what is left:`
   return [{ kind: 'commands', label: 'Left', intro, commands: [layout.commandWith('--adopt')] }]
+}
+
+function wordUnmanaged({ unmanaged }: RolloutReport, layout: RolloutLayout): readonly string[] {
+  if (unmanaged.length === 0) return []
+  return [
+    `The cluster also keeps ${listPolicies(unmanaged, layout)}, which no directory has.`,
+    'Such a policy can open or close calls, and portolan policy review shows which.',
+  ]
+}
+
+function wordAdmitted({ admitted }: RolloutReport, layout: RolloutLayout): readonly string[] {
+  if (admitted.length === 0) return []
+  const lines = admitted.map(
+    ({ example, policies }) => `The files forbid ${example}, and it passes through ${listPolicies(policies, layout)}.`,
+  )
+  return [
+    ...firstLines(lines, layout.isWide ? lines.length : maxListed),
+    'Delete or narrow those policies, which are not in the files.',
+  ]
 }
 
 /** The refusal of files that something else must deploy. */
@@ -144,7 +169,7 @@ export function layOutRefusal(refusal: ApplyRefusal, layout: RolloutLayout): rea
   switch (refusal.kind) {
     case 'other-owner':
       return withCommands(
-        `${refusal.owner} has applied ${listPolicies(refusal.policies, layout)}. If that is this directory under its earlier name, take over its policies:`,
+        `${refusal.owner} has applied ${listPolicies(refusal.policies, layout)}. This directory is ${layout.owner}. If only its name has changed, take over its policies:`,
         commandWith('--adopt'),
       )
     case 'default-deny':

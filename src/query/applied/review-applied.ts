@@ -265,6 +265,11 @@ const indexOf = memoize((cluster: Cluster) => indexDirectory(directoryOf(cluster
 const withoutDeclarations = memoizePerContext((context): Context => ({ ...context, hasObjects: false }))
 
 /** Assesses flows under the applied policies. It builds needs only for their namespaces. */
+/** Returns the denials and guarantees of a cluster that its policies break. */
+export function forbiddenAccessIn(context: Context, now: Instant): readonly ForbiddenAccess[] {
+  return findForbiddenAccess(assess(context, [], now), context.cluster)
+}
+
 function assess(
   context: Context,
   flows: readonly ObservedFlow[],

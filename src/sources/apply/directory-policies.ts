@@ -4,14 +4,15 @@ import { printOrigin } from '#base/finding'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { DirectoryPolicies } from '#policies/apply/compare-with-files'
-import { policyObjectsOf } from '#policies/apply/policy-object'
+import { ownerMark } from '#policies/apply/ownership'
+import { type PolicyObject, policyObjectsOf } from '#policies/apply/policy-object'
 import { orderForApply } from '#policies/apply/policy-order'
 import { keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import { storeOf } from '#policies/store/workspace'
 import type { EntryDirectory } from '../policies/open-entry-directory'
 import { printedPiecesOf } from './printed-policies'
-import { readOwner } from './read-owner'
+import { findGoneOwners, readOwner } from './read-owner'
 
 export type OpenedDirectory = {
   readonly directory: string
@@ -23,13 +24,20 @@ export type OpenedDirectory = {
   readonly unfinished?: readonly string[]
 }
 
-export async function readDirectoryPolicies(opened: OpenedDirectory, adopts = false): Promise<DirectoryPolicies> {
+export async function readDirectoryPolicies(
+  opened: OpenedDirectory,
+  applied: readonly PolicyObject[],
+  adopts = false,
+): Promise<DirectoryPolicies> {
   const { directory, entry, wanted, policies } = opened
   const store = storeOf(new Map(entry.namespaces.map((name) => [name, entry.store.filesOf(name)])))
   const cluster = buildCluster(policies).value
   const { others, denies } = orderForApply(policies, cluster)
+  const owner = await readOwner(directory)
+  const appliedOwners = new Set(applied.flatMap(({ annotations }) => annotations[ownerMark] ?? []))
   return {
-    owner: await readOwner(directory),
+    owner,
+    goneOwners: findGoneOwners(directory, owner, [...appliedOwners]),
     files: policyObjectsOf([...others, ...denies], cluster),
     workloads: [...workloadsOfStore(store).values()].flat(),
     // The marks in the cluster still count, so `--adopt` takes nothing from a deployer that runs there.

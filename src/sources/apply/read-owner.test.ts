@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { expect, onTestFinished, test } from 'vitest'
 import { join, resolveLinks } from '#system/paths'
-import { readOwner } from './read-owner'
+import { findGoneOwners, readOwner } from './read-owner'
 
 function checkoutOf(remote?: string): string {
   const root = mkdtempSync(join(tmpdir(), 'portolan-owner-'))
@@ -26,4 +26,11 @@ test.each([
 test('without a remote, the owner is the absolute path', async () => {
   const directory = checkoutOf()
   expect((await readOwner(directory)).text).toBe(resolveLinks(directory))
+})
+
+test('an owner is gone only if it is a directory of this repository that the checkout lacks', async () => {
+  const directory = checkoutOf('https://example.org/team/shop')
+  const others = ['shop//policies', 'shop//former', 'shop', 'other//former'].map((end) => `example.org/team/${end}`)
+  const gone = findGoneOwners(directory, await readOwner(directory), others)
+  expect(gone.map(({ text }) => text)).toEqual(['example.org/team/shop//former'])
 })

@@ -15,6 +15,20 @@ export async function readOwner(directory: string): Promise<Owner> {
   return ownerNamed(inside === '' ? remote : `${remote}//${inside}`)
 }
 
+/**
+ * Returns those of `others` whose directory has been moved or deleted, as far as the checkout of `directory` shows.
+ * It knows nothing about another repository.
+ */
+export function findGoneOwners(directory: string, own: Owner, others: readonly string[]): readonly Owner[] {
+  const path = resolveLinks(resolve(directory))
+  const root = findCheckout(path) ?? dirname(path)
+  const [remote] = own.text.split('//')
+  const prefix = own.text === path ? `${root}/` : `${remote}//`
+  return others
+    .filter((text) => text.startsWith(prefix) && !existsSync(join(root, text.slice(prefix.length))))
+    .map(ownerNamed)
+}
+
 function findCheckout(directory: string): string | undefined {
   if (existsSync(join(directory, '.git'))) return directory
   return dirname(directory) === directory ? undefined : findCheckout(dirname(directory))

@@ -3,8 +3,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Failure } from '#base/failure'
 import { groupBy } from '#base/group-by'
+import { recordOf } from '#base/json'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { PolicyWrite, Step } from '#policies/apply/plan-steps'
-import { hasRulesOf, policyObjectsOf } from '#policies/apply/policy-object'
+import { hasRulesOf, type PolicyObject, policyObjectsOf } from '#policies/apply/policy-object'
 import { keyOfObject } from '#policies/files/policy-manifest'
 import type { PolicyApi } from './policy-api'
 import { describeRefusedWrite } from './validate-steps'
@@ -42,19 +44,34 @@ export async function writeSteps(
   return undefined
 }
 
-/** Returns the policies that are not as they were written, because of an admission webhook, a finalizer or another writer. */
-export async function readBack(api: PolicyApi, steps: readonly Step[]): Promise<readonly string[]> {
-  const lastWrites = new Map(steps.flatMap(({ writes }) => writes).map((write) => [write.policy.key, write]))
-  const collections = groupBy(lastWrites.values(), ({ policy }) => policy.key.slice(0, -policy.name.length))
+/**
+ * Returns the policies that are not as they were written, because of an admission webhook, a finalizer or another writer.
+ * `settled` needed no write, and someone can have changed them since the plan.
+ */
+export async function readBack(
+  api: PolicyApi,
+  steps: readonly Step[],
+  settled: readonly PolicyObject[],
+): Promise<readonly string[]> {
+  const expected = new Map<string, ExpectedPolicy>([
+    ...settled.map((policy) => [policy.key, { verb: 'keep', policy }] as const),
+    ...steps.flatMap(({ writes }) => writes).map((write) => [write.policy.key, write] as const),
+  ])
+  const collections = groupBy(expected.values(), ({ policy }) => policy.key.slice(0, -policy.name.length))
   const differing: string[] = []
-  for (const writes of collections.values()) {
-    const listed = (await api.listBeside(writes[0].policy)).filter((object) => lastWrites.has(keyOfObject(object)))
-    const present = new Map(policyObjectsOf(listed).map((policy) => [policy.key, policy]))
-    for (const { verb, policy } of writes) {
-      const found = present.get(policy.key)
-      const isAsWritten = verb === 'delete' ? found === undefined : found !== undefined && hasRulesOf(found, policy)
-      if (!isAsWritten) differing.push(policy.key)
-    }
+  for (const same of collections.values()) {
+    const listed = new Map((await api.listBeside(same[0].policy)).map((object) => [keyOfObject(object), object]))
+    for (const one of same) if (!isAsExpected(listed.get(one.policy.key), one)) differing.push(one.policy.key)
   }
   return differing
+}
+
+type ExpectedPolicy = { readonly verb: PolicyWrite['verb'] | 'keep'; readonly policy: PolicyObject }
+
+function isAsExpected(found: RawObject | undefined, { verb, policy }: ExpectedPolicy): boolean {
+  if (verb === 'delete') return found === undefined
+  if (found === undefined) return false
+  const versionOf = ({ value }: RawObject): unknown => recordOf(value.metadata).resourceVersion
+  if (verb === 'keep' && versionOf(found) === versionOf(policy.manifest)) return true
+  return policyObjectsOf([found]).every((present) => hasRulesOf(present, policy))
 }
