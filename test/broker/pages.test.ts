@@ -12,7 +12,7 @@ import { flowPost, podPost } from './messages'
 import { openHttpBroker } from './running-broker'
 
 const root = join(fileURLToPath(import.meta.url), '../../..')
-const page = ['security', 'reference/api'].map((name) => readFileSync(join(root, `docs/${name}.md`), 'utf8')).join('')
+const page = ['security', 'api'].map((name) => readFileSync(join(root, `docs/${name}.md`), 'utf8')).join('')
 
 test('the help lists every setting with its variable, default and bounds', async () => {
   const help = (await runWords(['help', 'broker'])).out.replaceAll(/\s+/g, ' ')
