@@ -10,12 +10,12 @@ import { copiesOf } from '#policies/store/copied-decisions'
 import { trialLabel } from '#policies/trial/trial-marks'
 import { forbiddenAccessIn } from './review-applied'
 
-export type PlannedApply = Pick<Differences, 'changes' | 'bridge'> &
+export type ApplyBesideOthers = Pick<Differences, 'changes' | 'bridge'> &
   Pick<DirectoryPolicies, 'files' | 'namespaces'> & { readonly applied: readonly PolicyObject[] }
 
 export function findAdmittedAfterApply(
   context: Context,
-  { applied, files, namespaces, changes, bridge }: PlannedApply,
+  { applied, files, namespaces, changes, bridge }: ApplyBesideOthers,
   now: Instant,
 ): readonly AdmittedDecision[] {
   const ownKeys = new Set([...files, ...changes].map(({ key }) => key))
