@@ -171,6 +171,15 @@ describe.each([
   })
 })
 
+test.each(['Calico with iptables', 'Cilium with a tunnel'])(
+  'under %s, no policy denies a pod its own loopback',
+  (platform) => {
+    const address = '127.0.0.1:5432'
+    const objects = [...entranceCluster({ platform, address }), egress()]
+    expect(statusesOf(objects, 'store/till', address)).toEqual(everywhere('ok'))
+  },
+)
+
 describe('a pod of EKS that has only IPv6', () => {
   const address = '198.51.100.20:443'
   const clusterWith = (variables: Record<string, string>): readonly object[] =>

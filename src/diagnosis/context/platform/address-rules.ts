@@ -1,6 +1,6 @@
 /** Applies a platform's redirects and exemptions to a pod's call to an address. Every verdict passes through here. */
 
-import { parseIp, printIp } from '#base/ip'
+import { isLoopbackIp, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { Endpoint, EndpointConnection } from '#network/policy/evaluate/endpoint'
 import { hasOnlyIpv6, isOnHost, nodeNameOf, sendingFrom } from '#network/policy/evaluate/endpoint-facts'
@@ -47,8 +47,10 @@ export function evaluateWithAddressRules(
   const { cluster } = context
   const { source, target, port } = given
   if (target.kind !== 'address') return evaluate(given)
-  const result =
-    source.kind === 'pod' && !isOnHost(source) ? evaluateEgressOfPod(context, given, evaluate) : evaluate(given)
+  const isOfPod = source.kind === 'pod' && !isOnHost(source)
+  // A pod's loopback is the pod itself, and no plugin sees such a call.
+  if (isOfPod && isLoopbackIp(target.ip)) return evaluate({ ...given, target: source })
+  const result = isOfPod ? evaluateEgressOfPod(context, given, evaluate) : evaluate(given)
   const doubt = result.allowed === true ? doubtOfBalancer(cluster, target, port) : undefined
   return doubt === undefined ? result : withDoubt(result, 'ingress', doubt)
 }
