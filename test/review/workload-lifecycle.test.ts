@@ -266,6 +266,16 @@ describe('a pull request', () => {
     expect(await checkChange(mill)).toMatchObject({ code: 0, out: expect.stringMatching(/^READY/) })
   })
 
+  test('that deletes a server with its Service and its lines is READY', async () => {
+    const mill = await closedMill({
+      'apps/store/service.yaml': siloService,
+      'apps/store/bin.yaml': deployment('store/bin'),
+    })
+    for (const name of ['silo', 'service']) mill.remove(`apps/store/${name}.yaml`)
+    expect(await mill.run('policy', 'remove', '--workload', 'store/silo', '.')).toMatchObject({ code: 0 })
+    expect(await checkChange(mill)).toMatchObject({ code: 0, out: expect.stringMatching(/^READY/) })
+  })
+
   describe('that adds a namespace after --start all', () => {
     async function withYard(): Promise<Repository> {
       const mill = await closedMill({ 'apps/store/service.yaml': siloService })

@@ -6,6 +6,7 @@ import { hasPort } from '#base/port-range'
 import { joinWithLimit } from '#base/text'
 import { onePerWorkload } from '#diagnosis/dependencies/declared-connections'
 import type { KnownServicePort } from '#flows/directory'
+import { ownerOf } from '#network/policy/evaluate/pod-owner'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { matchesPort } from '#network/policy/evaluate/port-match'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
@@ -16,6 +17,7 @@ import { type Pod, resolvePort } from '#objects/model/pod'
 import type { Service, ServicePort } from '#objects/model/service'
 import { viewOf } from '#policies/assessment/namespace-view'
 import type { Item } from '#policies/items/item'
+import { printOwner } from '#policies/record/pod-owners'
 import type { Change } from '../assess-change'
 import { rolledOut } from '../changed-access'
 import { onlyIn } from '../compare-sides'
@@ -45,7 +47,7 @@ export function closedPortItems(change: Change, namespace: string): readonly Ite
   )
   const closed = services.flatMap((service) =>
     service.ports.flatMap((port) => {
-      const next = widestBackend(after, service, port)
+      const next = widestBackend(after, service, port, change.states.retired)
       const isNew = !before.cluster.services.has(keyOf(service.meta))
       // A new Service is only a guess at the successor of a removed one, and can have other clients.
       if (next === undefined || (isNew && next.audience !== 'nobody')) return []
@@ -97,10 +99,16 @@ function formerPortsOf(
 
 const rankOf = ({ audience }: Backend): number => audiences.indexOf(audience)
 
-function widestBackend(index: PolicyIndex, service: Service, port: ServicePort): Backend | undefined {
+/** The pods of a `retired` workload end with the change, so nobody needs to call them. */
+function widestBackend(
+  index: PolicyIndex,
+  service: Service,
+  port: ServicePort,
+  retired?: ReadonlySet<string>,
+): Backend | undefined {
   const backends = onePerWorkload(index.cluster, selectedPods(index.cluster, service)).flatMap((pod) => {
     const targetPort = resolvePort(pod, port.targetPort)
-    if (targetPort === undefined) return []
+    if (targetPort === undefined || retired?.has(printOwner(ownerOf(index.cluster, pod)))) return []
     return { pod, targetPort, audience: audienceOf(index, pod, { protocol: port.protocol, port: targetPort }) }
   })
   return backends.sort((a, b) => rankOf(b) - rankOf(a))[0]
