@@ -255,3 +255,14 @@ test('the review of a directory without workloads prints the review of its repos
   const words = printed.split(' ').map((word, at) => (at === 2 ? resolve(word) : word))
   expect(await mill.run(...words)).toMatchObject({ code: 0 })
 })
+
+test.each([
+  ['mill/grinder', 'store/silo'],
+  ['mill/hopper', 'mill/sifter'],
+])('policy block closes %s → %s, which imported lines have in another form', async (client, server) => {
+  const mill = await importedMill()
+  expect(await mill.run('policy', 'block', client, `${server}:5432`, '.')).toMatchObject({ code: 0 })
+  expect(workingCalls(mill)).toEqual(calls.filter((call) => call !== `${client} ${server}`))
+  expect(Object.values(mill.tree()).join('\n')).toContain(`deny ${client} -> ${server}:5432`)
+  expect(await mill.run('policy', 'compile', '.', '--check')).toMatchObject({ code: 0 })
+})

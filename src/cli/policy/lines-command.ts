@@ -12,7 +12,7 @@ import { closeNamespaces } from '#policies/source/close-namespace'
 import { compileSource } from '#policies/source/compile-source'
 import type { LinesOutcome } from '#policies/source/lines-report'
 import type { LinesSetting } from '#policies/source/lines-setting'
-import { removeConnection, removeRowSet, removeWorkload } from '#policies/source/remove-lines'
+import { blockConnection, removeConnection, removeRowSet, removeWorkload } from '#policies/source/remove-lines'
 import { renameWorkloads } from '#policies/source/rename-workload'
 import { setLines } from '#policies/source/set-lines'
 import type { Row } from '#policies/store/lines/row'
@@ -32,7 +32,8 @@ export function commandOfAction(action: LinesAction, reason: string | undefined)
       if (action.kind === 'allow' && pattern.ports === undefined)
         throw badArgument(`${action.connection[1]} needs its port; add :PORT, or ':*' for all`)
       const choice = { verb: action.kind === 'allow' ? 'allow' : 'deny', pattern, reason: reason || undefined } as const
-      return (workspace, setting) => setLines(workspace, choice, setting)
+      const write = action.kind === 'allow' ? setLines : blockConnection
+      return (workspace, setting) => write(workspace, choice, setting)
     }
     case 'remove': {
       const row = parseImportedForm(action.connection)

@@ -102,8 +102,7 @@ function admittingRulesOf(
   const rules = accessOf(policiesInFiles(workspace, namespace)).flatMap((rule) => {
     if (rule.direction !== denied.direction) return []
     const isAtPort = sharesPorts(rule.ports, denied.ports)
-    const mayBeAtPort =
-      sharesPorts(rule.ports, tunnels) || (rule.isHandwritten && rule.ports.some(({ kind }) => kind === 'named'))
+    const mayBeAtPort = sharesPorts(rule.ports, tunnels) || rule.ports.some(({ kind }) => kind === 'named')
     if (!isAtPort && !mayBeAtPort) return []
     const relation = farthestRelation(accessSides.map((side) => relateEnds(table, rule[side], denied[side])))
     return relation === 'apart' ? [] : { ...rule, rule, isCertain: isAtPort && relation !== 'may-overlap' }

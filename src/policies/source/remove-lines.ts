@@ -1,4 +1,4 @@
-/** `policy remove`: undoes `policy allow` or `policy block`, or deletes every line of a workload. */
+/** Takes a connection or a workload out of every line that selects it, for `policy remove` and `policy block`. */
 
 import { didYouMean } from '#base/closest-name'
 import { distinctValues } from '#base/distinct-values'
@@ -11,7 +11,7 @@ import type { Pattern } from '#policies/patterns/pattern'
 import { printEnd } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { compiledNamespacesOf } from '#policies/reconcile/target-of-files'
-import { ownFilesOf } from '#policies/store/decision-store'
+import { ownFilesOf, parseAccessOf, type StoredFile } from '#policies/store/decision-store'
 import { splitVerb } from '#policies/store/line-fields'
 import type { EndWord } from '#policies/store/lines/end-word'
 import type { Row } from '#policies/store/lines/row'
@@ -35,6 +35,7 @@ import type { RowSet } from './selected-connection'
 import { endsOfWord, withoutConnection } from './selected-connection'
 import { matchRemoved } from './selected-workload'
 import { changedLinesOf, setLines } from './set-lines'
+import type { LinesChoice } from './type-row'
 import type { EditedRows } from './workload-rows'
 import { withoutWorkload } from './workload-rows'
 
@@ -57,6 +58,28 @@ export function removeConnection(given: Workspace, typed: Pattern, setting: Line
   if (compiled.isRefused) return refusalOf(given, compiled.report)
   const { report, edited } = setLines(withDroppedWorkloads(compiled.workspace, given), choice, setting)
   return finish({ report: { ...report, ...changedLinesOf(given, edited.workspace) }, edited })
+}
+
+/** `policy block`. An imported line can have the same pods and ports in another form, and then loses them too. */
+export function blockConnection(given: Workspace, typed: LinesChoice, setting: LinesSetting): LinesOutcome {
+  const named = setLines(given, typed, setting)
+  if (named.report.status === 'ready') return named
+  const isImported = (row: Row): boolean => row.verb === 'allow' && row.fields.get('by') === 'adopted'
+  const hasImported = (file: StoredFile): boolean => parseAccessOf(file).rows.some(({ row }) => isImported(row))
+  if (!ownFilesOf(storeOf(given)).some(hasImported)) return named
+  const before = compiledWorkspaceOf(given, setting)
+  const blocked = rowOfPattern('deny', resolveArguments(given, typed.pattern, setting), new Map())
+  const input = podsInputOf(before, setting)
+  const files = ownFilesOf(storeOf(before))
+  const edits = files.map((file) => withoutConnection(input, file, blocked, isImported))
+  if (edits.every(({ file }) => files.includes(file))) return named
+  const compiled = compileEdits(before, edits, setting, false)
+  if (compiled.isRefused) return named
+  const { report, edited } = setLines(compiled.workspace, typed, setting)
+  return {
+    report: { ...report, ...changedLinesOf(given, edited.workspace) },
+    edited: editedSince(given, edited.workspace),
+  }
 }
 
 /** Removes a connection that no pattern has, such as one with the labels of a namespace or the name of a port. */
