@@ -266,3 +266,18 @@ test.each([
   expect(Object.values(mill.tree()).join('\n')).toContain(`deny ${client} -> ${server}:5432`)
   expect(await mill.run('policy', 'compile', '.', '--check')).toMatchObject({ code: 0 })
 })
+
+test('a rename may copy an imported rule for every address, and may not widen it', async () => {
+  const toAnywhere = '{to: [{ipBlock: {cidr: 0.0.0.0/0}}], ports: [{port: 443}]}'
+  const mill = await importedMill({ 'policies/mill/out.yaml': policy('mill/out', egressOf('hopper', toAnywhere)) })
+  mill.remove('apps/mill/hopper.yaml')
+  mill.write('apps/mill/feeder.yaml', deployment('mill/feeder', served))
+  expect(await mill.run('policy', 'compile', '.', '--rename', 'mill/hopper=mill/feeder')).toMatchObject({ code: 0 })
+  expect(await checkChange(mill)).toMatchObject({ code: 0 })
+
+  for (const [path, text] of Object.entries(mill.tree()))
+    if (path.endsWith('portolan-access.txt'))
+      mill.write(path, text.replace(/(mill\/feeder -> 0\.0\.0\.0\/0):443/, '$1:22,443'))
+  await mill.run('policy', 'compile', '.')
+  expect(await checkChange(mill)).toMatchObject({ code: 1, out: expect.stringContaining('mill/feeder → any address') })
+})

@@ -26,6 +26,7 @@ import { type DefaultDenyRemoved, lostIsolation } from './codes/default-deny-rem
 import { onlyIn } from './compare-sides'
 import { gainsSubject } from './gained-subjects'
 import { closedDirections } from './isolation'
+import { removedWorkloadsOf } from './removed-workloads'
 import { riskItem } from './risk-item'
 
 export function openedItems(change: Change, namespace: string): readonly Item<Situation | DefaultDenyRemoved>[] {
@@ -35,8 +36,9 @@ export function openedItems(change: Change, namespace: string): readonly Item<Si
   const after = viewOf(change.after.lasting, namespace)
   const closed = closedDirections(before).filter((direction) => closedDirections(after).includes(direction))
   const bypasses = onlyIn(bypassItems(after, closed), bypassItems(before, closed), ({ id }) => id)
-  const edited = newWideRules(change, before, after)
-  const relabeled = wideRules(after, (policy) => gainsSubject(before, after, policy))
+  const isOpened = (item: Item<Situation>): boolean => !followsRename(change, item)
+  const edited = newWideRules(change, before, after).filter(isOpened)
+  const relabeled = wideRules(after, (policy) => gainsSubject(before, after, policy)).filter(isOpened)
   return [
     ...lostIsolation(change, before, after),
     ...bypasses.flatMap((item) => riskItem(after, { ...item, meaning: item.id, extent: item.parts.map(keyOfPart) })),
@@ -44,6 +46,18 @@ export function openedItems(change: Change, namespace: string): readonly Item<Si
     ...edited,
     ...relabeled.filter(({ id }) => !edited.some((item) => item.id === id)),
   ]
+}
+
+/** True if a renamed or moved workload had the same imported rule under its former name. */
+function followsRename(change: Change, { habit }: Item<Situation>): boolean {
+  if (habit === undefined) return false
+  return removedWorkloadsOf(change)
+    .filter(({ successor }) => successor?.name === habit.subject)
+    .some(({ workload, name }) =>
+      openItems(viewOf(change.before.lasting, workload.namespace), directions).some(
+        (old) => old.habit?.key === habit.key && old.habit.subject === name,
+      ),
+    )
 }
 
 /** The allowed connections that the change lists as open questions. */
