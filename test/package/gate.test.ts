@@ -126,7 +126,7 @@ test.each([
   planted.ignoresDenials = true
   expect(await shop.review(...words)).toMatchObject({
     code: 2,
-    err: expect.stringMatching(/no file was changed, because .* denies /),
+    err: expect.stringMatching(/no file was changed, because .* which .* denies;/),
   })
   expect(shop.files()).toEqual(before)
 })

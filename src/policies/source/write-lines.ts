@@ -89,8 +89,10 @@ function rejectUnchosenRules(
     throw badRequest(
       `no file was changed, because the edit would also ${unchosen.isOpened ? 'open' : 'close'} ${printAccess(unchosen)} in ${printRef(unchosen.policy)}; edit the policy by hand`,
     )
-  const joined = joinLines([lines])
-  const admitted = findAdmittedDenial({ policies: old, lines: joined }, { policies: next, lines: joined })
+  const admitted = findAdmittedDenial(
+    { policies: old, lines: joinLines([convertedNamespaceOf(before, namespace).lines]) },
+    { policies: next, lines: joinLines([lines]) },
+  )
   if (admitted !== undefined)
     throw badRequest(
       `no file was changed, because ${printRef(admitted.rule.policy)} would admit ${printAccess(admitted.rule)}, which ${admitted.denial.place} denies; edit the policy by hand`,
