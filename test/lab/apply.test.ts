@@ -263,7 +263,9 @@ describeLab('policy apply on an API server', () => {
     writePolicies(lab, 'former', closed)
     expect((await runInLab(lab, 'policy apply former --yes --wait 0s --trial 1d'.split(' '))).status).toBe(0)
     rmSync(join(lab.directory, 'former'), { recursive: true })
-    expect(await apply([deny], '--dry-run')).toMatchObject({ out: expect.stringMatching(/^Left .*shop\/api/m) })
+    const { steps, strays } = JSON.parse((await apply([deny], '--end-trial --dry-run -o json')).out)
+    expect(strays).toEqual(expect.arrayContaining(['NetworkPolicy shop/api', expect.stringContaining('00-bridge')]))
+    expect(JSON.stringify(steps)).not.toContain('"delete"')
     await expectApplied([deny], '--adopt --end-trial')
   })
 

@@ -173,6 +173,8 @@ function fateOf(policy: PolicyObject, scope: ApplyScope): AppliedFate {
   if (scope.hasOnlyDenyPolicies && !isOwnDenial) return 'stays'
   const deployer = deployerOf(policy)
   if (deployer !== undefined) return isInDirectory && scope.activeDeployers.has(deployer) ? 'prunable' : 'stays'
+  // A stale checkout also lacks a directory that still exists, so only the user can give up its policies.
+  if (isLeft && !scope.adopts) return isInDirectory ? 'stray' : 'stays'
   if (isOfBridge(policy) || rolloutLabel in labels) {
     // An apply with -n can have copied a cluster-wide policy.
     if (isOwn) return isInDirectory || !scope.isLimited || namespace === '' ? 'bridge' : 'stays'
