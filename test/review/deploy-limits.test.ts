@@ -1,24 +1,7 @@
 /** Files that a review has passed, and that `policy apply` cannot deploy as they are asked for. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
-import { runWords } from '../support/run-words'
-
-function copyCase() {
-  const root = mkdtempSync(join(tmpdir(), 'portolan-deploy-'))
-  onTestFinished(() => rmSync(root, { recursive: true }))
-  cpSync('test/review-files/deploy', root, { recursive: true })
-  const path = (name: string): string => join(root, name)
-  const policy = async (line: string) => {
-    const words = line.split(' ').map((word) => (word.startsWith('./') ? path(word) : word))
-    const { code, out, err } = await runWords(['policy', ...words])
-    return { code, out, text: `${out}${err}`.replaceAll(/\s+/g, ' ') }
-  }
-  return { path, policy }
-}
-
-const onCalico = '-n shop --flows ./flows.jsonl --from ./calico.yaml --allow usual'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { copyCase, onCalico } from '../support/deploy-case'
 
 test('the apply of one namespace refuses a cluster-wide default deny that closes another', async () => {
   const { policy } = copyCase()
@@ -30,9 +13,22 @@ test('the apply of one namespace refuses a cluster-wide default deny that closes
   }
 })
 
+test('a cluster-wide default deny waits with the rules of an unfinished namespace', async () => {
+  const { path, policy } = copyCase()
+  await policy('review ./all -A --start all --flows ./flows.jsonl --from ./calico.yaml --allow usual')
+  cpSync(path('wide/closed-by-default.yaml'), path('all/closed-by-default.yaml'))
+  expect((await policy('print ./all')).out).toContain('closed-by-default')
+
+  const access = path('all/mill/portolan-access.txt')
+  writeFileSync(access, readFileSync(access, 'utf8').replace(/^namespace mill/m, '$& | review=unfinished'))
+  const { code, out, text } = await policy('print ./all')
+  expect([code, out]).toEqual([0, expect.not.stringContaining('closed-by-default')])
+  expect(text).toContain('So is GlobalNetworkPolicy closed-by-default')
+})
+
 test('--first leaves out a default deny of the Baseline tier', async () => {
   const { policy } = copyCase()
-  await policy(`review ./baseline ${onCalico}`)
+  await policy('review ./baseline -A --start all --flows ./flows.jsonl --from ./calico.yaml --allow usual')
   expect((await policy('print ./baseline --first')).out).not.toContain('ClusterNetworkPolicy')
   expect((await policy('print ./baseline')).out).toContain('ClusterNetworkPolicy')
 })

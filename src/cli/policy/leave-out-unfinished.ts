@@ -1,9 +1,10 @@
 /** Keeps a namespace whose review is unfinished out of `policy print` and `policy apply`, unless that changes nothing for its traffic. */
 
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import { defaultDeniesAmong } from '#policies/apply/default-denies'
 import type { PolicyObject } from '#policies/apply/policy-object'
-import { keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import { isClusterWide, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { unfinishedNamespacesOf } from '#policies/store/unfinished-mark'
 import { isOfBridge, subjectAnnotation } from '#policies/trial/trial-marks'
 import type { OpenedDirectory } from '#sources/apply/directory-policies'
@@ -25,15 +26,31 @@ export function leaveOutUnfinished(
 ): OpenedDirectory | undefined {
   const unfinished = unfinishedIn(opened).filter((name) => cluster === undefined || !staysIn(opened, name, cluster))
   if (unfinished.length === 0) return opened
-  const policies = opened.policies.filter((policy) => !unfinished.includes(namespaceOf(policy) ?? ''))
+  const held = newClusterWideDenies(opened, cluster)
+  const policies = opened.policies.filter(
+    (policy) => !unfinished.includes(namespaceOf(policy) ?? '') && !held.includes(policy),
+  )
   const rest = { ...opened, policies, unfinished }
   const isEmpty = namespacesOfOpened(rest).length === 0 || policies.length === 0
   const names = escapeControlCharacters(joinWithLimit(unfinished, 5))
+  const heldNames = escapeControlCharacters(joinWithLimit(held.map(keyOfObject), 3))
   io.err(
     `${isEmpty ? 'portolan' : 'note'}: the policies of ${names} are left out, because no review of them has been READY\n` +
+      (held.length > 0 ? `So is ${heldNames}, which would cut their connections.\n` : '') +
       'Finish it with portolan policy review, or deploy them with portolan policy apply --trial 7d.\n',
   )
   return isEmpty ? undefined : rest
+}
+
+/** Such a policy would close a namespace without the rules that are left out. */
+function newClusterWideDenies(
+  { policies }: OpenedDirectory,
+  cluster: PresentPolicies | undefined,
+): readonly RawObject[] {
+  if (!policies.some(isClusterWide)) return []
+  const isApplied = (policy: RawObject): boolean =>
+    cluster?.applied.some(({ key }) => key === keyOfObject(policy)) === true
+  return defaultDeniesAmong(policies).filter((policy) => isClusterWide(policy) && !isApplied(policy))
 }
 
 /** A trial keeps the traffic working. Once the cluster enforces the default denies, holding back the rules would only delay a repair. */

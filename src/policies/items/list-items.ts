@@ -31,6 +31,7 @@ import { type GroupOffered, groupItems, withGroupRepair } from './codes/group-of
 import { joinMembers, type MembersDenied } from './codes/members-denied'
 import { aliasedNameItems, type NameAliased } from './codes/name-aliased'
 import type { NamespaceOpen } from './codes/namespace-open'
+import type { NamespacesUnjudged } from './codes/namespaces-unjudged'
 import { joinSharedServers, type OutsideServer } from './codes/outside-server'
 import { type PolicyRejected, rejectedPolicyItems } from './codes/policy-rejected'
 import { contradictionItems, type RecordContradicts } from './codes/record-contradicts'
@@ -91,6 +92,7 @@ export type Situation =
   | RuleWide
   | NameAliased
   | NamespaceOpen
+  | NamespacesUnjudged
   | OutsideServer
   | ServerMoved
   | StartRefused

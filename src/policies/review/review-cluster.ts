@@ -47,6 +47,7 @@ import { replacingChartPolicies } from './replace-chart-policies'
 import { type NamespaceReport, type ReportSetting, reportNamespace } from './report-namespace'
 import { rejectUnknownTeam } from './team-sheet'
 import { withCheck } from './with-check'
+import { withOtherNamespaces } from './with-other-namespaces'
 import { withSetLines } from './with-set-lines'
 
 export type ClusterRequest = ReviewOptions & {
@@ -162,7 +163,11 @@ function reviewOne(evidence: Evidence, setting: ClusterSetting, namespace: strin
   if (setting.isUnrecorded) return reviewUnrecorded(evidence, given, setting)
   const outcome = input.isApplied
     ? withGuarantees(judgeApplied(given, [namespace], setting), namespace)
-    : decideFiles(given, setting, (files, rest) => closeNamespaces(files, judged, rest))
+    : withOtherNamespaces(
+        decideFiles(given, setting, (files, rest) => closeNamespaces(files, judged, rest)),
+        namespace,
+        setting,
+      )
   return {
     ...outcome.edited,
     given: given.workspace,

@@ -21,7 +21,7 @@ import { wordRemovedWorkload } from './lay-out-lifecycle'
 import type { FactLine } from './layout'
 import { wordAccessElsewhere } from './like-words'
 import { wordChangedEntrance, wordClosedPort, wordLimitedWorkload, wordLostDns, wordMovedPort } from './loss-words'
-import { wordRemovedNamespace } from './namespace-words'
+import { wordRemovedNamespace, wordUnjudgedNamespaces } from './namespace-words'
 import { wordOpenRule } from './open-rule-words'
 import {
   wordDeniedPattern,
@@ -228,6 +228,7 @@ const wordings: Wordings = {
   'pattern-denied': wordDeniedPattern,
   'pattern-unmatched': wordUnmatchedPattern,
   'namespace-open': wordOpenNamespace,
+  'namespaces-unjudged': wordUnjudgedNamespaces,
   'decisions-uncopied': ({ missing, stale }) => ({
     facts: [
       ...(missing.length > 0 ? [why(`${decisionsAnnotation} is missing in ${joinWithLimit(missing, 3)}`)] : []),

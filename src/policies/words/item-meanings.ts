@@ -40,6 +40,7 @@ export const itemMeanings: Readonly<Record<ChangeSituation['kind'], string>> = {
   'namespace-open': 'You have closed all namespaces, and a later one has no default deny.',
   'namespace-removed': 'The change prunes a Namespace, which also deletes the workloads that the change keeps.',
   'namespace-trial-started': 'The change starts or renews a trial that suspends the default deny of a namespace.',
+  'namespaces-unjudged': 'A cluster-wide policy of the files would also close namespaces that were not reviewed.',
   'outside-server': 'Several workloads call one external server, and each would get the same range of addresses.',
   'pattern-denied': 'The policies do not allow all of a pattern that you have allowed.',
   'pattern-unmatched': 'An end of a stored pattern matches no pod, as after a workload was renamed.',
