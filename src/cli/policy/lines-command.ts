@@ -2,12 +2,14 @@
 
 import { badArgument, undefinedOnError } from '#base/failure'
 import { isGlob } from '#base/glob'
+import type { Labels } from '#objects/model/meta'
 import type { Renaming } from '#policies/check/check-renamed'
 import { withServiceWord } from '#policies/check/resolve-ends'
 import type { TypedConnection } from '#policies/check/verdict'
 import { parsePattern, parsePatternEnd } from '#policies/patterns/parse-pattern'
 import type { Pattern } from '#policies/patterns/pattern'
 import { hasArrow } from '#policies/patterns/typed-text'
+import { anyValue } from '#policies/record/required-labels'
 import { closeNamespaces } from '#policies/source/close-namespace'
 import { compileSource } from '#policies/source/compile-source'
 import type { LinesOutcome } from '#policies/source/lines-report'
@@ -43,10 +45,12 @@ export function commandOfAction(action: LinesAction, reason: string | undefined)
     }
     case 'remove-workload': {
       const workload = parseWorkload(action.workload, '--workload')
-      return (workspace, setting) => removeWorkload(workspace, workload, setting)
+      const oldLabels = parseOldLabels(action.oldLabels)
+      return (workspace, setting) => removeWorkload(workspace, workload, setting, oldLabels)
     }
     case 'rename': {
-      const renamings = action.renamings.map(parseRenaming)
+      const oldLabels = parseOldLabels(action.oldLabels)
+      const renamings = action.renamings.map((text) => ({ ...parseRenaming(text), oldLabels }))
       return (workspace, setting) => renameWorkloads(workspace, renamings, setting)
     }
     case 'close':
@@ -76,6 +80,14 @@ function parseRenaming(text: string): Renaming {
   if (successor === undefined || further !== undefined)
     throw badArgument(`--rename needs the old and the new name, as in shop/web=shop/front, and has ${text}`)
   return { former: parseWorkload(former, '--rename'), successor: parseWorkload(successor, '--rename') }
+}
+
+function parseOldLabels(text: string | undefined): Labels | undefined {
+  if (text === undefined) return undefined
+  const end = undefinedOnError(() => parsePatternEnd(`*/${text}`, 'client', ''))
+  const values = end?.kind === 'labels' ? Object.values(end.labels) : []
+  if (end?.kind === 'labels' && values.length > 0 && !values.includes(anyValue)) return end.labels
+  throw badArgument(`--old-labels needs the labels of a pod, as in app=web,tier=front, and has ${text}`)
 }
 
 function parseWorkload(text: string, flag: string): WorkloadEnd {

@@ -52,7 +52,8 @@ It also takes the ends and the ports of an imported line, as the file has them.
 With status 1, another line or a policy of your own still allows it.
 
 --workload takes the place of CLIENT and SERVER. Run it once the pods of a
-deleted or renamed workload are gone.
+deleted or renamed workload are gone. If lines select it by labels, and its
+manifest is gone, add --old-labels. The check of its pull request prints them.
 
 Examples:
   portolan policy remove shop/api shop/db:5432 policies
@@ -112,6 +113,8 @@ function addConnectionCommand(command: Command, kind: 'allow' | 'block', { io, e
   })
 }
 
+type RemoveFlags = LinesFlags & { readonly workload?: string; readonly oldLabels?: string }
+
 export function addPolicyRemove(policy: Command, { io, end }: CommandContext): void {
   const command = policy
     .command('remove')
@@ -121,12 +124,14 @@ export function addPolicyRemove(policy: Command, { io, end }: CommandContext): v
     .argument('[SERVER[:PORT]]', 'Such as shop/api:8080')
     .argument('[DIR]', `${directoryHelp} (default: ".")`)
     .option('--workload <name>', 'Delete every line, rule and policy of this workload, such as shop/web', asText)
+    .option('--old-labels <labels>', 'With --workload: the labels of its pods, such as app=web,tier=front', asText)
   addInputOptions(command).action(async () => {
-    const { workload, ...flags } = command.opts<LinesFlags & { readonly workload?: string }>()
+    const { workload, oldLabels, ...flags } = command.opts<RemoveFlags>()
+    if (oldLabels !== undefined && workload === undefined) throw badArgument('--old-labels needs --workload')
     const [first, second, third] = command.args
     const { runLines } = await import('./run-lines')
     if (workload !== undefined && second === undefined)
-      end(await runLines(io, first ?? '.', flags, { kind: 'remove-workload', workload }))
+      end(await runLines(io, first ?? '.', flags, { kind: 'remove-workload', workload, oldLabels }))
     else if (workload === undefined && first !== undefined && second !== undefined)
       end(await runLines(io, third ?? '.', flags, { kind: 'remove', connection: [first, second] }))
     else throw badArgument('name either CLIENT and SERVER, or one workload with --workload; DIR comes last')
@@ -136,6 +141,7 @@ export function addPolicyRemove(policy: Command, { io, end }: CommandContext): v
 type CompileFlags = LinesFlags & {
   readonly check?: boolean
   readonly rename?: readonly string[]
+  readonly oldLabels?: string
   readonly close?: readonly string[]
 }
 
@@ -151,6 +157,11 @@ export function addPolicyCompile(policy: Command, { io, end }: CommandContext): 
         .argParser(repeatableOption(asText))
         .conflicts(['check', 'close']),
     )
+    .option(
+      '--old-labels <labels>',
+      'With one --rename: the labels of the old pods, such as app=web,tier=front',
+      asText,
+    )
     .addOption(
       new Option('--close <namespace>', 'Give a new namespace a default deny, and allow its declared calls; may repeat')
         .argParser(repeatableOption(asNamespace))
@@ -162,8 +173,9 @@ export function addPolicyCompile(policy: Command, { io, end }: CommandContext): 
   })
 }
 
-function actionOfCompile({ check, rename, close }: CompileFlags): LinesAction {
-  if (rename !== undefined) return { kind: 'rename', renamings: rename }
+function actionOfCompile({ check, rename, oldLabels, close }: CompileFlags): LinesAction {
+  if (oldLabels !== undefined && rename?.length !== 1) throw badArgument('--old-labels needs exactly one --rename')
+  if (rename !== undefined) return { kind: 'rename', renamings: rename, oldLabels }
   if (close !== undefined) return { kind: 'close', namespaces: [...new Set(close)] }
   return { kind: check ? 'check' : 'compile' }
 }

@@ -5,9 +5,10 @@ import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import type { PeerOnPort } from '#network/policy/rules/split-rules'
 import { refOf } from '#objects/model/meta'
+import type { AccessEnd, SelectedPods } from '#policies/access/access'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { editablePoliciesIn } from '#policies/access/access-of'
-import { isSameEnd } from '#policies/access/beyond'
+import { intersectPods, requirementsOf, subtractPods } from '#policies/access/subtract-pods'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { comparisonFor } from '#policies/import/compare-rules'
 import { findUnsupportedField } from '#policies/import/supported-fields'
@@ -30,12 +31,25 @@ export function staysAdmitted(change: Change, part: PeerOnPort): boolean {
   return head.contains(base.rulesOf(part))
 }
 
-/** True if a part of a rule of the base names a workload that is gone, and whose lines the change deletes. */
+/** True if a part of a rule of the base loses only workloads that are gone, such as one value of a list. */
 export function isOfEndedWorkload(change: Change, part: PeerOnPort): boolean {
-  const rules = rulesOfSides(change).base.rulesOf(part)
-  const isEnded = ({ client, server }: WrittenRule): boolean =>
-    endedSelectorsOf(change).some((pods) => isSameEnd(pods, client) || isSameEnd(pods, server))
-  return rules.length > 0 && rules.every(isEnded)
+  const { base, head } = rulesOfSides(change)
+  const rules = base.rulesOf(part)
+  const restOf = (end: AccessEnd): readonly AccessEnd[] =>
+    end.kind === 'pods' ? endedSelectorsOf(change).reduce(withoutEnded, [end]) : [end]
+  const rests = rules.flatMap((rule) =>
+    restOf(rule.client).flatMap((client) => restOf(rule.server).map((server) => ({ ...rule, client, server }))),
+  )
+  return rules.length > 0 && (rests.length === 0 || head.contains(rests))
+}
+
+/** An end that lacks one of the labels stands for further pods too, and stays whole. */
+function withoutEnded(ends: readonly SelectedPods[], ended: SelectedPods): readonly SelectedPods[] {
+  const keysOf = ({ pods }: SelectedPods): readonly string[] => requirementsOf(pods).map(({ key }) => key)
+  return ends.flatMap((end) => {
+    const hasLabels = keysOf(ended).every((key) => keysOf(end).includes(key))
+    return hasLabels && intersectPods(end, ended) !== undefined ? subtractPods(end, ended) : end
+  })
 }
 
 type SideRules = {

@@ -8,7 +8,11 @@ import { workloadsOf } from '#policies/files/deployed-objects'
 import { idOfReplacement } from '#policies/items/replacements'
 import { printEnd } from '#policies/patterns/pattern'
 import { ownerOfPod, printOwner } from '#policies/record/pod-owners'
-import { renamedRowsOf, rowsNaming } from '#policies/source/workload-rows'
+import { labelsText } from '#policies/record/required-labels'
+import { selectorsOfRows, usedLabelsOf } from '#policies/source/former-workload'
+import { matchLine } from '#policies/source/match-pods'
+import { namedRowsOf } from '#policies/source/selected-workload'
+import { renamedRowsOf } from '#policies/source/workload-rows'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import type { Row } from '#policies/store/lines/row'
 import { printRowSet } from '#policies/store/lines/row'
@@ -18,6 +22,7 @@ import { workloadsOfStore } from '#policies/store/relate-ends'
 import { storeOf } from '#policies/store/workspace'
 import type { Change } from './assess-change'
 import { changedWorkloads } from './changed-workloads'
+import { findLeftRows } from './left-rows'
 import type { ChangeSide } from './side'
 
 /** A workload that the head no longer deploys, and whose `allow` or `wait` lines it still has. The names are those of a line. */
@@ -27,6 +32,8 @@ export type RemovedWorkload = {
   /** A namespace whose access file has one of the lines. */
   readonly namespace: string
   readonly connections: readonly string[]
+  /** The labels of its pods, if a command needs them to find its lines. */
+  readonly oldLabels: string | undefined
   /** The workloads that the change adds in its namespace, or under its name. */
   readonly candidates: readonly string[]
   /** The candidate that has its lines, or else its labels. */
@@ -37,45 +44,66 @@ export const removedWorkloadsOf = memoize((change: Change): readonly RemovedWork
   const { head, after } = change
   const { added, removed } = changedWorkloads(change)
   if (removed.length === 0) return []
-  const files = ownFilesOf(storeOf(head.workspace))
-  const stored = new Set(files.flatMap((file) => parseAccessOf(file).rows.flatMap(({ row }) => connectionsOfRow(row))))
+  const rows = ownFilesOf(storeOf(head.workspace)).flatMap((file) => parseAccessOf(file).rows)
+  const stored = new Set(rows.flatMap(({ row }) => connectionsOfRow(row)))
   return removed.flatMap((workload) => {
     const line = linesOf(head).find((one) => keyOfWorkload(one) === keyOfWorkload(workload))
     const heirs = workloadsOf(head.deployed).filter((other) => line !== undefined && isSelected(line, other))
-    // The rules still serve another workload, or this one under another kind.
-    if (line === undefined || heirs.some((heir) => !added.includes(heir) || heir.name === workload.name)) return []
+    // The rules for its name still serve another workload, or this one under another kind.
+    const isNameUsed = heirs.some((heir) => !added.includes(heir) || heir.name === workload.name)
     const former = endOf(change, workload)
-    const naming = files.flatMap((file) =>
-      rowsNaming(file, former).flatMap(({ row }) =>
-        row.verb === 'deny' || row.fields.get('by') === 'accepted' ? [] : { file, row },
-      ),
-    )
-    const [namespace] = naming.flatMap(({ file }) => parseAccessOf(file).namespaces)
+    const { input, parts } = findLeftRows(change, head, workload, former)
+    const left = parts.filter(({ word }) => !isNameUsed || !isWordOf(former, word))
+    const [namespace] = left.flatMap(({ file }) => parseAccessOf(file).namespaces)
     if (namespace === undefined) return []
     const candidates = added.filter((one) => one.namespace === workload.namespace || one.name === workload.name)
     const ownerOf = (one: KnownWorkload) => ownerOfPod(after.lasting.inventory, { ...one, workload: one })
+    const hasCopy = (row: Row, successor: WorkloadEnd): boolean => {
+      const named = namedRowsOf(input, row, { former, successor })
+      const copies = [row, ...named.rows].flatMap((own) => renamedRowsOf(own, former, successor))
+      return (
+        named.doubtful.length === 0 && copies.flatMap(connectionsOfRow).every((connection) => stored.has(connection))
+      )
+    }
     const hasLines = (candidate: KnownWorkload): boolean =>
       head.decisions.acceptances.has(idOfReplacement({ former: ownerOf(workload), successor: ownerOf(candidate) })) ||
-      naming
-        .flatMap(({ row }) => renamedRowsOf(row, former, endOf(change, candidate)))
-        .flatMap(connectionsOfRow)
-        .every((connection) => stored.has(connection))
-    const successor = candidates.find(hasLines) ?? heirs[0]
+      left.every(({ row }) => hasCopy(row, endOf(change, candidate)))
+    const successor = candidates.find(hasLines) ?? (isNameUsed ? undefined : heirs[0])
     const nameOf = (one: KnownWorkload): string => printEnd(endOf(change, one))
-    const isOwn = (row: Row): boolean => [...row.clients, ...row.servers].some((word) => isWordOf(former, word))
     return {
       workload,
       name: printEnd(former),
       namespace,
-      connections: [...new Set(naming.flatMap(({ row }) => pairsOfRow(row).filter(isOwn).map(printRowSet)))],
+      connections: [...new Set(left.flatMap(({ part }) => connectionsOfRow(part)))],
+      oldLabels: oldLabelsOf(head, workload, line),
       candidates: candidates.map(nameOf),
       successor: successor && { name: nameOf(successor), hasLines: hasLines(successor) },
     }
   })
 })
 
-/** Returns the selectors of the `workload` lines that the change deletes, and that match no workload after it. */
-export const endedSelectorsOf = memoize((change: Change): readonly SelectedPods[] => {
+function oldLabelsOf(
+  { workspace }: ChangeSide,
+  workload: KnownWorkload,
+  line: WorkloadLine | undefined,
+): string | undefined {
+  const isDecidedByLine = ({ pods }: SelectedPods): boolean => line !== undefined && matchLine(pods, line) !== 'maybe'
+  if (line !== undefined && selectorsOfRows(workspace, workload.namespace).every(isDecidedByLine)) return undefined
+  return labelsText(usedLabelsOf(workspace, workload, workload.selector)) || labelsText(workload.labels) || undefined
+}
+
+/** Returns the selectors of the base's lines that end with a workload, and that match none after the change. */
+export const endedSelectorsOf = memoize((change: Change): readonly SelectedPods[] => [
+  ...endedSelectorsOfNames(change),
+  ...changedWorkloads(change)
+    // The pods of an unread source can have the same labels.
+    .removed.filter((workload) => !change.head.unread.some(({ namespace }) => namespace === workload.namespace))
+    .flatMap((workload) => findLeftRows(change, change.base, workload, endOf(change, workload)).parts)
+    .flatMap(({ word: { end }, isCertain }) => (isCertain && end?.kind === 'pods' ? end : [])),
+])
+
+/** Returns those of the `workload` lines that the change deletes. */
+function endedSelectorsOfNames(change: Change): readonly SelectedPods[] {
   const { base, head, after, states } = change
   const kept = new Set(linesOf(head).map(keyOfWorkload))
   const removed = new Set(changedWorkloads(change).removed.map(keyOfWorkload))
@@ -92,7 +120,7 @@ export const endedSelectorsOf = memoize((change: Change): readonly SelectedPods[
       ? []
       : line.selectors
   })
-})
+}
 
 function linesOf({ workspace }: ChangeSide): readonly WorkloadLine[] {
   return [...workloadsOfStore(storeOf(workspace)).values()].flat()

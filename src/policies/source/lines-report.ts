@@ -33,6 +33,8 @@ export type LineWarning =
   | { readonly kind: 'line-stays'; readonly connection: TypedConnection }
   /** A selector may miss the successor, and may have had the former workload. It makes the status `unknown`. */
   | ({ readonly kind: 'selector-unchecked' } & Readonly<Record<'line' | 'selector' | 'former' | 'successor', string>>)
+  /** A selector matches no pod, and may have had the removed workload. It makes the status `unknown`. */
+  | { readonly kind: 'selector-unmatched'; readonly selector: string; readonly former: string }
   /** A setting declares this call, and no line can allow it. */
   | { readonly kind: 'call-refused'; readonly call: string; readonly problem: string }
   /** These had no rule left. */

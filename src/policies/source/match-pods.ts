@@ -1,5 +1,7 @@
 /** Says which pods the selectors of a line stand for. An imported line can select a workload without its name. */
 
+import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { coversSelector } from '#network/policy/lint/covers'
 import type { LabelSelector } from '#objects/model/selector'
 import { matchesAllExpressions, matchesSelector } from '#objects/model/selector'
@@ -13,14 +15,16 @@ import { indexWorkloads, keyOfWorkload, workloadsAt } from '#policies/store/line
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
-import type { KnownCluster, LinesSetting } from './lines-setting'
+import type { KnownCluster, LinesSetting, WorkloadPod } from './lines-setting'
 import { knownClusterOf } from './lines-setting'
 
 /** `maybe` depends on labels that the input does not show. */
 export type Match = 'yes' | 'maybe' | 'no'
 
 /** The objects are read only if the files do not decide a match. */
-export type PodsInput = { readonly workspace: Workspace; readonly cluster: () => KnownCluster }
+export type PodsInput = { readonly workspace: Workspace; readonly cluster: () => KnownPods }
+
+export type KnownPods = Pick<KnownCluster, 'pods' | 'findPods' | 'findWorkloads' | 'labelsOfNamespace'>
 
 export function podsInputOf(workspace: Workspace, setting: LinesSetting): PodsInput {
   return { workspace, cluster: () => knownClusterOf(setting, workspace) }
@@ -51,17 +55,27 @@ export function matchNamespace({ cluster }: PodsInput, selector: LabelSelector, 
   return matchesSelector(selector, { ...labels, ...name }) ? 'yes' : 'no'
 }
 
-/** A `workload` line has only some labels of its pods, and the manifest of a deleted or renamed workload is gone. */
-export function matchLabels({ cluster }: PodsInput, selector: LabelSelector, line: WorkloadLine): Match {
+/** Says what a `workload` line alone shows about a selector. */
+export function matchLine(selector: LabelSelector, line: WorkloadLine): Match {
   const own = line.selectors.map((end) => asMemberOf(end, line.group))
   if (own.some((end) => containsEnd(podsIn('*', selector), end))) return 'yes'
-  if (!own.some((end) => endsMayOverlap(podsIn('*', selector), end))) return 'no'
-  const pods = cluster()
-    .pods()
-    .filter((pod) => keyOfWorkload(pod) === keyOfWorkload(line))
+  return own.some((end) => endsMayOverlap(podsIn('*', selector), end)) ? 'maybe' : 'no'
+}
+
+/** A `workload` line has only some labels of its pods, and the manifest of a deleted or renamed workload is gone. */
+export function matchLabels(input: PodsInput, selector: LabelSelector, line: WorkloadLine): Match {
+  const ofLine = matchLine(selector, line)
+  if (ofLine !== 'maybe') return ofLine
+  const pods = podsOfLine(input, line)
   if (pods.length === 0) return 'maybe'
   return pods.some(({ labels }) => matchesSelector(selector, labels)) ? 'yes' : 'no'
 }
+
+export function podsOfLine({ cluster }: PodsInput, line: WorkloadLine): readonly WorkloadPod[] {
+  return podsByWorkload(cluster().pods()).get(keyOfWorkload(line)) ?? []
+}
+
+const podsByWorkload = memoize((pods: readonly WorkloadPod[]) => groupBy(pods, keyOfWorkload))
 
 /** Returns the workloads of the objects and of the files that an end selects, or may select by the labels of their namespace. */
 export function findSelectedBy(

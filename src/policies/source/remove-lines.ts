@@ -4,7 +4,9 @@ import { didYouMean } from '#base/closest-name'
 import { distinctValues } from '#base/distinct-values'
 import { printRef } from '#base/finding'
 import { badRequest } from '#diagnosis/context/query-error'
+import type { Labels } from '#objects/model/meta'
 import { accessIn, allPorts } from '#policies/access/access'
+import { printAccessEnd } from '#policies/access/access-text'
 import { findLeaks, placeOfRule } from '#policies/check/find-leaks'
 import type { RuleAdmits, TypedConnection } from '#policies/check/verdict'
 import type { Pattern } from '#policies/patterns/pattern'
@@ -17,13 +19,13 @@ import type { EndWord } from '#policies/store/lines/end-word'
 import type { Row } from '#policies/store/lines/row'
 import { isStatedRow, rowOfPattern, workloadEndsOf } from '#policies/store/lines/row'
 import type { WorkloadEnd, WorkloadLine } from '#policies/store/lines/workload-line'
-import { workloadsAt } from '#policies/store/lines/workload-line'
 import { contextOfStore, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import { compileSource } from './compile-source'
 import { withoutEmptiedPolicies } from './delete-emptied'
 import { withDroppedWorkloads } from './dropped-workloads'
+import { findUncheckedSelectors, requireFormerLines, withOldLabels } from './former-workload'
 import type { LinesOutcome, LinesReport, LineWarning } from './lines-report'
 import { emptyReport } from './lines-report'
 import type { LinesSetting } from './lines-setting'
@@ -33,7 +35,6 @@ import { compiledWorkspaceOf } from './reject-uncompiled'
 import { resolutionOf, resolveArguments } from './resolve-lines'
 import type { RowSet } from './selected-connection'
 import { endsOfWord, withoutConnection } from './selected-connection'
-import { matchRemoved } from './selected-workload'
 import { changedLinesOf, setLines } from './set-lines'
 import type { LinesChoice } from './type-row'
 import type { EditedRows } from './workload-rows'
@@ -86,7 +87,7 @@ export function blockConnection(given: Workspace, typed: LinesChoice, setting: L
 export function removeRowSet(given: Workspace, typed: Row, setting: LinesSetting): LinesOutcome {
   const before = compiledWorkspaceOf(given, setting)
   const input = podsInputOf(before, setting)
-  for (const end of workloadEndsOf(typed)) if (findWorkloadLines(input, end).length === 0) requireWorkload(before, end)
+  for (const end of workloadEndsOf(typed)) rejectUnknownWorkload(input, end)
   const files = ownFilesOf(storeOf(before))
   const edits = files.map((file) => withoutConnection(input, file, typed, () => true))
   const { report, workspace, isRefused } = edits.every(({ file }) => files.includes(file))
@@ -102,30 +103,43 @@ export function removeRowSet(given: Workspace, typed: Row, setting: LinesSetting
   return finishRemoval(given, workspace, { ...report, ...changed, status, conflicts, opened: [], closed: [] }, edits)
 }
 
-export function removeWorkload(given: Workspace, workload: WorkloadEnd, setting: LinesSetting): LinesOutcome {
+/** `oldLabels` are those of its pods, if the user has given them. */
+export function removeWorkload(
+  given: Workspace,
+  end: WorkloadEnd,
+  setting: LinesSetting,
+  oldLabels: Labels | undefined,
+): LinesOutcome {
   const before = compiledWorkspaceOf(given, setting)
-  const lines = requireWorkload(before, workload)
-  const input = podsInputOf(before, setting)
-  const selection = {
-    selectors: lines.flatMap(({ selectors }) => selectors),
-    match: (word: EndWord) => matchRemoved(input, word, lines),
-  }
-  const edits = ownFilesOf(storeOf(before)).map((file) => withoutWorkload(file, workload, selection))
+  const input = withOldLabels(podsInputOf(before, setting), end, oldLabels, 'Deployment')
+  const lines = requireFormerLines(input, end)
+  const edits = ownFilesOf(storeOf(before)).map((file) => withoutWorkload(input, file, { end, lines }))
   // No later choice can restore the calls of a workload that is gone, so they need no `ask` lines.
   const { report, workspace, isRefused } = compileEdits(before, edits, setting, false)
   if (isRefused) return refusalOf(given, report)
-  const changed = { ...report, ...changedLinesOf(before, workspace), opened: [], closed: [] }
+  const doubts = findUncheckedSelectors({ ...input, workspace }, lines).map(
+    (selector): LineWarning => ({
+      kind: 'selector-unmatched',
+      selector: printAccessEnd(selector),
+      former: printEnd(end),
+    }),
+  )
+  const changed: LinesReport = {
+    ...report,
+    ...changedLinesOf(before, workspace),
+    status: report.status === 'ready' && doubts.length > 0 ? 'unknown' : report.status,
+    opened: [],
+    closed: [],
+    warnings: [...doubts, ...report.warnings],
+  }
   return finishRemoval(given, workspace, changed, edits, lines)
 }
 
-/** Returns the `workload` lines of a name. It throws if no access file has one. */
-export function requireWorkload(workspace: Workspace, workload: WorkloadEnd): readonly WorkloadLine[] {
-  const table = workloadsOfStore(storeOf(workspace))
-  const lines = workloadsAt(table, workload)
-  if (lines.length > 0) return lines
-  const name = printEnd(workload)
-  const advice = `If lines select it only by labels, add the line "workload ${name} Deployment app=${workload.name}" with its kind and labels.`
-  throw badRequest(`no access file has the workload ${name}${didYouMean(name, table.keys()) ?? ''}\n${advice}`)
+function rejectUnknownWorkload(input: PodsInput, end: WorkloadEnd): void {
+  if (findWorkloadLines(input, end).length > 0) return
+  const name = printEnd(end)
+  const hint = didYouMean(name, workloadsOfStore(storeOf(input.workspace)).keys())
+  throw badRequest(`no access file has the workload ${name}${hint ?? '; write that end as its line has it'}`)
 }
 
 function compileEdits(

@@ -4,30 +4,42 @@ import { distinctValues } from '#base/distinct-values'
 import { matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
+import type { Labels } from '#objects/model/meta'
 import type { Renaming } from '#policies/check/check-renamed'
 import { namespacesOfRow } from '#policies/check/reject-broken-files'
 import { printEnd } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
 import type { StoredFile } from '#policies/store/decision-store'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { Row } from '#policies/store/lines/row'
 import { printRow, printRowSet } from '#policies/store/lines/row'
+import type { WorkloadEnd } from '#policies/store/lines/workload-line'
+import { printWorkloadLines, workloadsAt } from '#policies/store/lines/workload-line'
+import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { accessFileOf, isConverted, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { compileSource } from './compile-source'
+import { requireFormerLines, usedLabelsOf, withOldLabels } from './former-workload'
 import type { LinesOutcome, LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import type { PodsInput } from './match-pods'
-import { podsInputOf } from './match-pods'
+import { findWorkloadLines, podsInputOf, podsOfLine } from './match-pods'
 import { compiledWorkspaceOf } from './reject-uncompiled'
-import { requireWorkload } from './remove-lines'
 import { namedRowsOf } from './selected-workload'
 import { changedLinesOf } from './set-lines'
 import { renamedRowsOf, withAddedLines, withRenamedField, withRenamedGuarantees } from './workload-rows'
 
-export function renameWorkloads(given: Workspace, renamings: readonly Renaming[], setting: LinesSetting): LinesOutcome {
+/** `oldLabels` are those of the old pods, if the user has given them. */
+export type TypedRenaming = Renaming & { readonly oldLabels?: Labels | undefined }
+
+export function renameWorkloads(
+  given: Workspace,
+  renamings: readonly TypedRenaming[],
+  setting: LinesSetting,
+): LinesOutcome {
   const compiled = compiledWorkspaceOf(given, setting)
-  const input = podsInputOf(compiled, setting)
+  const input = renamings.reduce(withOldPods, podsInputOf(compiled, setting))
   const typed = renamings.reduce((workspace, renaming) => withSuccessor(input, workspace, renaming), compiled)
   const doubts = renamings.flatMap((renaming) => doubtsOfRenaming(input, renaming))
   const { report, edited } = compileSource(typed, setting)
@@ -43,6 +55,11 @@ export function renameWorkloads(given: Workspace, renamings: readonly Renaming[]
     },
     edited: editedSince(given, edited.workspace),
   }
+}
+
+function withOldPods(input: PodsInput, { former, successor, oldLabels }: TypedRenaming): PodsInput {
+  const [next] = oldLabels === undefined ? [] : findWorkloadLines(input, successor)
+  return withOldLabels(input, former, oldLabels, next?.kind ?? 'Deployment')
 }
 
 function doubtsOfRenaming(input: PodsInput, renaming: Renaming): readonly LineWarning[] {
@@ -65,7 +82,7 @@ function doubtsOfRenaming(input: PodsInput, renaming: Renaming): readonly LineWa
 
 function withSuccessor(input: PodsInput, workspace: Workspace, renaming: Renaming): Workspace {
   const { former, successor } = renaming
-  requireWorkload(workspace, former)
+  const definitions = definitionsOfFormer(input, workspace, former)
   if (printEnd(former) === printEnd(successor)) throw badRequest(`--rename has ${printEnd(former)} at both sides`)
   const files = ownFilesOf(storeOf(workspace))
   const home = isConverted(workspace, successor.namespace) ? accessFileOf(workspace, successor.namespace) : undefined
@@ -82,12 +99,27 @@ function withSuccessor(input: PodsInput, workspace: Workspace, renaming: Renamin
       }),
   )
   const byPath = groupBy(copies, ({ path }) => path)
+  const keeper = isConverted(workspace, former.namespace) ? accessFileOf(workspace, former.namespace) : undefined
+  const keeperPath = keeper?.path ?? copies[0]?.path
   const edited = files.map((file) => {
     const stored = new Set(parseAccessOf(file).rows.map(({ row }) => printRow(row)))
     const added = [...new Set(byPath.get(file.path)?.map(({ text }) => text))].filter((text) => !stored.has(text))
-    return withRenamedGuarantees(withRenamedField(withAddedLines(file, added), renaming), former, successor)
+    const typed = withAddedLines(file, [...added, ...(file.path === keeperPath ? definitions : [])])
+    return withRenamedGuarantees(withRenamedField(typed, renaming), former, successor)
   })
   return withStoredFiles(workspace, edited)
+}
+
+/** Returns the `workload` lines that the files lack for the old name. The later removal then finds its labels in them. */
+function definitionsOfFormer(input: PodsInput, workspace: Workspace, former: WorkloadEnd): readonly string[] {
+  const lines = requireFormerLines(input, former)
+  if (workloadsAt(workloadsOfStore(storeOf(workspace)), former).length > 0) return []
+  return lines.flatMap((line) => {
+    const [pod] = podsOfLine(input, line)
+    const labels = pod && usedLabelsOf(workspace, pod, line.selectors[0]?.pods)
+    const selectors = labels === undefined ? line.selectors : [endOfLabeledPods({ namespace: line.namespace, labels })]
+    return printWorkloadLines({ ...line, selectors, ports: undefined })
+  })
 }
 
 /** True if the file has the namespace of an end of the row. */

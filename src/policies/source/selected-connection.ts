@@ -11,9 +11,10 @@ import type { EndWord } from '#policies/store/lines/end-word'
 import type { LineContext } from '#policies/store/lines/resolve-word'
 import { resolveWord } from '#policies/store/lines/resolve-word'
 import type { Row } from '#policies/store/lines/row'
-import { isDerivedRow, printRowPorts } from '#policies/store/lines/row'
+import { printRowPorts } from '#policies/store/lines/row'
 import { contextOfStore } from '#policies/store/relate-ends'
 import { storeOf } from '#policies/store/workspace'
+import { hasOwnEnds } from './former-workload'
 import type { Match, PodsInput } from './match-pods'
 import { findWorkloadLines, matchInside, matchOfAll, matchOfAny, numbersOfPort } from './match-pods'
 import type { SplitWords } from './split-words'
@@ -34,7 +35,7 @@ export function withoutConnection(
   const { rows, context: own } = parseAccessOf(file)
   const context = contextOfStore(storeOf(input.workspace), own.platform)
   const results = rows
-    .filter(({ row }) => isEditable(row) && !isDerivedRow(row) && row.fields.get('by') !== 'platform')
+    .filter(({ row }) => isEditable(row) && hasOwnEnds(row))
     .map((stored) => ({ stored, ...subtractConnection(input, context, stored.row, typed) }))
   const replaced = new Map<StoredRow, readonly Row[]>(
     results.flatMap(({ stored, rest }) => (rest === undefined ? [] : [[stored, rest] as const])),

@@ -4,14 +4,14 @@ import { selectsAll } from '#network/policy/evaluate/describe-policy'
 import { coversSelector } from '#network/policy/lint/covers'
 import type { SelectedPods } from '#policies/access/access'
 import { namespaceOfEnd } from '#policies/access/access'
-import { requirementsOf } from '#policies/access/subtract-pods'
 import type { Renaming } from '#policies/check/check-renamed'
+import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { EndWord } from '#policies/store/lines/end-word'
 import { wordOfPattern } from '#policies/store/lines/end-word'
 import type { Row } from '#policies/store/lines/row'
-import { isDerivedRow } from '#policies/store/lines/row'
 import type { WorkloadEnd, WorkloadLine } from '#policies/store/lines/workload-line'
-import { keyOfWorkload } from '#policies/store/lines/workload-line'
+import { isWordOf, keyOfWorkload } from '#policies/store/lines/workload-line'
+import { hasOwnEnds, requiresLabel } from './former-workload'
 import type { Match, PodsInput } from './match-pods'
 import {
   findSelectedBy,
@@ -21,25 +21,60 @@ import {
   matchNamespace,
   matchOfAll,
   matchOfAny,
+  podsOfLine,
 } from './match-pods'
+import type { SplitWords } from './split-words'
+import { splitWords } from './split-words'
+
+/** `gone` has the keys of the other workloads that end with this one. */
+export type EndedWorkload = {
+  readonly end: WorkloadEnd
+  readonly lines: readonly WorkloadLine[]
+  readonly gone?: ReadonlySet<string>
+}
+
+/** Splits the ends of a row. `inside` is what ends with a workload: its name, a selector, or one value of a list. */
+export function splitRow(
+  input: PodsInput,
+  row: Row,
+  ended: EndedWorkload,
+): Readonly<Record<'clients' | 'servers', SplitWords>> {
+  const match = (word: EndWord): Match =>
+    isWordOf(ended.end, word) ? 'yes' : hasOwnEnds(row) ? matchRemoved(input, word, ended, row.verb) : 'no'
+  const hasSelectors = [...row.clients, ...row.servers].some(({ end }) => end?.kind === 'pods' && !selectsAll(end.pods))
+  const pods = hasSelectors ? ended.lines.flatMap((line) => podsOfLine(input, line)) : []
+  const targets = [...ended.lines.flatMap(({ selectors }) => selectors), ...pods.map(endOfLabeledPods)]
+  return { clients: splitWords(row.clients, targets, match), servers: splitWords(row.servers, targets, match) }
+}
 
 /**
- * Says whether a selector ends with a workload. With `no`, it is not about that workload, or it still serves another one.
- * With `maybe`, a pod with the labels of the workload would get its rules, and it can stand for further pods.
+ * Says whether a selector ends with a workload: it has matched that workload, and matches no other one.
+ * With `maybe`, a pod with the labels of the workload would get its rules, and the input does not show what else it stands for.
  */
-export function matchRemoved(input: PodsInput, { end }: EndWord, lines: readonly WorkloadLine[]): Match {
-  if (end?.kind !== 'pods') return 'no'
+function matchRemoved(input: PodsInput, { end }: EndWord, { lines, gone }: EndedWorkload, verb: Row['verb']): Match {
+  if (end?.kind !== 'pods' || !requiresLabel(end)) return 'no'
   const selectors = lines.flatMap((line) => line.selectors)
   const hasOwnLabels = selectors.some(({ pods }) => coversSelector(pods, end.pods))
-  const hasFewerLabels =
-    requirementsOf(end.pods).some(({ operator }) => operator === 'In') &&
-    selectors.some(({ pods }) => coversSelector(end.pods, pods))
-  const namespace = lines[0]?.namespace ?? ''
-  if (!(hasOwnLabels || hasFewerLabels) || matchNamespace(input, end.namespaces, namespace) === 'no') return 'no'
-  const keys = lines.map(keyOfWorkload)
-  const others = findSelectedBy(input, end).filter((other) => !keys.includes(keyOfWorkload(other)))
-  if (others.some((other) => !hasOwnLabels || other.namespace === namespace)) return 'no'
-  return selectors.some((own) => matchInside(input, end, own) === 'yes') ? 'yes' : 'maybe'
+  if (!hasOwnLabels && !lines.some((line) => matchLabels(input, end.pods, line) === 'yes')) return 'no'
+  const ofNamespace = matchNamespace(input, end.namespaces, lines[0]?.namespace ?? '')
+  if (ofNamespace === 'no') return 'no'
+  const isOther = (key: string): boolean => !gone?.has(key) && !lines.some((line) => keyOfWorkload(line) === key)
+  const servesOthers = matchOfAny(
+    findSelectedBy(input, end)
+      .filter((other) => isOther(keyOfWorkload(other)))
+      .map(({ namespace }) =>
+        namespace === lines[0]?.namespace ? 'yes' : matchNamespace(input, end.namespaces, namespace),
+      ),
+  )
+  if (servesOthers !== 'no') return servesOthers === 'yes' ? 'no' : 'maybe'
+  if (selectors.some((own) => matchInside(input, end, own) === 'yes')) return 'yes'
+  // A wider denial still protects against the next pod with these labels.
+  if (verb === 'deny') return 'no'
+  const showsOthers = input
+    .cluster()
+    .pods()
+    .some((pod) => isOther(keyOfWorkload(pod)))
+  return showsOthers ? ofNamespace : 'maybe'
 }
 
 /**
@@ -51,7 +86,7 @@ export function namedRowsOf(
   row: Row,
   renaming: Renaming,
 ): { readonly rows: readonly Row[]; readonly doubtful: readonly EndWord[] } {
-  if (isDerivedRow(row) || row.fields.get('by') === 'platform') return { rows: [], doubtful: [] }
+  if (!hasOwnEnds(row)) return { rows: [], doubtful: [] }
   const matchOf = ({ end }: EndWord): Match => (end?.kind === 'pods' ? matchLost(input, end, renaming) : 'no')
   const named = (own: Row, side: 'clients' | 'servers'): readonly Row[] =>
     own[side].flatMap((word) => {

@@ -1,6 +1,5 @@
 /** Edits the text of the lines that name one workload, as a person would. */
 
-import type { AccessEnd } from '#policies/access/access'
 import type { Renaming } from '#policies/check/check-renamed'
 import { printEnd } from '#policies/patterns/pattern'
 import type { StoredRow } from '#policies/store/access-file'
@@ -14,17 +13,12 @@ import type { Row } from '#policies/store/lines/row'
 import { isDerivedRow, printRow } from '#policies/store/lines/row'
 import type { WorkloadEnd } from '#policies/store/lines/workload-line'
 import { isWordOf, parseWorkloadLine, printWorkloadLines } from '#policies/store/lines/workload-line'
-import type { Match } from './match-pods'
-import { splitWords } from './split-words'
+import type { PodsInput } from './match-pods'
+import type { EndedWorkload } from './selected-workload'
+import { splitRow } from './selected-workload'
 
 /** `staying` are the parts of lines that have what was to be removed, and that no exact edit can take out. */
 export type EditedRows = { readonly file: StoredFile; readonly staying: readonly Row[] }
-
-export function rowsNaming(file: StoredFile, workload: WorkloadEnd): readonly StoredRow[] {
-  return parseAccessOf(file).rows.filter(({ row }) =>
-    [...row.clients, ...row.servers].some((word) => isWordOf(workload, word)),
-  )
-}
 
 /** These fields tie a line to the former workload's connection, policy or Service. */
 const fieldsOfFormer = ['id', 'wait', 'calls', 'client', 'server', 'via', 'in', 'labels', 'replaces']
@@ -72,23 +66,14 @@ export function withReplacedRows(file: StoredFile, rests: ReadonlyMap<StoredRow,
   return { ...file, access: rows.join('') }
 }
 
-/**
- * Returns the two files without the lines of a workload. A guarantee stays, because only its author may lift it.
- * `match` judges the words that are not its name.
- */
-export function withoutWorkload(
-  file: StoredFile,
-  workload: WorkloadEnd,
-  { selectors, match }: { readonly selectors: readonly AccessEnd[]; readonly match: (word: EndWord) => Match },
-): EditedRows {
+/** Returns the two files without the lines of a workload. A guarantee stays, because only its author may lift it. */
+export function withoutWorkload(input: PodsInput, file: StoredFile, ended: EndedWorkload): EditedRows {
+  const { end: workload } = ended
   const rests = new Map<StoredRow, readonly Row[]>()
   const staying: Row[] = []
   for (const stored of parseAccessOf(file).rows) {
     const { row } = stored
-    const isFixed = isDerivedRow(row) || row.fields.get('by') === 'platform'
-    const matchWord = (word: EndWord): Match => (isWordOf(workload, word) ? 'yes' : isFixed ? 'no' : match(word))
-    const clients = splitWords(row.clients, selectors, matchWord)
-    const servers = splitWords(row.servers, selectors, matchWord)
+    const { clients, servers } = splitRow(input, row, ended)
     const rest = { ...row, clients: clients.outside, servers: servers.outside }
     const hasEnds = (own: Row): boolean => own.clients.length > 0 && own.servers.length > 0
     if (clients.inside.length + servers.inside.length > 0) rests.set(stored, [rest].filter(hasEnds))

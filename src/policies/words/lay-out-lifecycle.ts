@@ -2,10 +2,16 @@
 
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
-import type { WorkloadRemoved } from '#policies/change/codes/workload-removed'
+import type { RenamedWorkload, WorkloadRemoved } from '#policies/change/codes/workload-removed'
 import type { ChangeReview } from '#policies/change/review-change'
 import type { Block, FactLine } from './layout'
-import { layOutRemovalsAfterRollout, placeOf, removeWorkloadCommand, renameFlag } from './lifecycle-words'
+import {
+  layOutRemovalsAfterRollout,
+  oldLabelsFlag,
+  placeOf,
+  removeWorkloadCommand,
+  renameFlag,
+} from './lifecycle-words'
 import { firstLines } from './phrases'
 
 export function wordRemovedWorkload({ connections, candidates }: WorkloadRemoved): {
@@ -32,16 +38,16 @@ export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, dire
   const open = situations.flatMap((situation) => (situation.kind === 'namespace-open' ? situation.namespaces : []))
   const withoutLines = renamed.filter(({ hasLines }) => !hasLines)
   return [
-    ...removed.flatMap(({ workload, candidates }) => [
+    ...removed.flatMap(({ workload, candidates, oldLabels }) => [
       ...candidates
         .slice(0, 3)
         .flatMap((candidate) =>
           commands('If renamed', `This gives ${candidate} the lines of ${workload}, which stay for the old pods:`, [
-            compile(renameFlag({ former: workload, successor: candidate })),
+            compile(renameFlag({ former: workload, successor: candidate }) + oldLabelsFlag(oldLabels)),
           ]),
         ),
       ...commands('If deleted', `This deletes every line, rule and policy of ${workload}:`, [
-        removeWorkloadCommand(workload, directory),
+        removeWorkloadCommand({ workload, oldLabels }, directory),
       ]),
     ]),
     ...commands(
@@ -50,10 +56,10 @@ export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, dire
         withoutLines.map(({ successor }) => successor),
         3,
       )}, but the lines have the old name. This adds the new one:`,
-      withoutLines.length === 0 ? [] : [compile(withoutLines.map(renameFlag).join(''))],
+      renameFlagsOf(withoutLines).map(compile),
     ),
     ...layOutRemovalsAfterRollout(
-      renamed.flatMap(({ former, hasLines }) => (hasLines ? former : [])),
+      renamed.flatMap(({ former, hasLines, oldLabels }) => (hasLines ? { workload: former, oldLabels } : [])),
       directory,
     ),
     ...commands(
@@ -61,5 +67,14 @@ export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, dire
       'This writes the default deny, allows the declared calls, and offers a trial:',
       open.length === 0 ? [] : [compile(open.map((name) => shellCommand` --close ${name}`).join(''))],
     ),
+  ]
+}
+
+/** Returns the flags of each command. One command can have the old labels of only one workload. */
+function renameFlagsOf(renamed: readonly RenamedWorkload[]): readonly string[] {
+  const plain = renamed.filter(({ oldLabels }) => oldLabels === undefined)
+  return [
+    ...(plain.length === 0 ? [] : [plain.map(renameFlag).join('')]),
+    ...renamed.filter((one) => !plain.includes(one)).map((one) => renameFlag(one) + oldLabelsFlag(one.oldLabels)),
   ]
 }

@@ -32,9 +32,9 @@ import { counted } from './phrases'
 export type LinesAction =
   | { readonly kind: 'allow' | 'block'; readonly connection: TypedConnection }
   | { readonly kind: 'remove'; readonly connection: TypedConnection }
-  | { readonly kind: 'remove-workload'; readonly workload: string }
+  | { readonly kind: 'remove-workload'; readonly workload: string; readonly oldLabels?: string | undefined }
   /** Each is `OLD=NEW`. */
-  | { readonly kind: 'rename'; readonly renamings: readonly string[] }
+  | { readonly kind: 'rename'; readonly renamings: readonly string[]; readonly oldLabels?: string | undefined }
   | { readonly kind: 'close'; readonly namespaces: readonly string[] }
   | { readonly kind: 'compile' | 'check' }
 
@@ -61,6 +61,7 @@ const warningLabels: Partial<Record<LineWarning['kind'], string>> = {
   unchecked: 'Unchecked',
   possible: 'Unchecked',
   'selector-unchecked': 'Unchecked',
+  'selector-unmatched': 'Unchecked',
 }
 
 export function layOutLines(report: LinesReport, layout: LinesLayout): readonly Block[] {
@@ -86,7 +87,7 @@ export function layOutLines(report: LinesReport, layout: LinesLayout): readonly 
     ...(layout.action.kind === 'close'
       ? layOutTrialStep(report, layout.action.namespaces, layout)
       : layOutNextStep(report, layout)),
-    ...layOutLaterRemovals(report, layout.directory),
+    ...layOutLaterRemovals(report, layout.directory, layout.action.kind === 'rename' ? layout.action : undefined),
   ]
 }
 
@@ -141,6 +142,8 @@ function verdictOf(report: LinesReport, { action, paths }: LinesLayout): Block {
   if (status === 'not-ready') return block('NOT READY', 'The policies do not follow the lines.')
   if (status === 'ready' && action.kind === 'remove-workload')
     return block('REMOVED', `The files have no line or rule for ${action.workload} any more.`)
+  if (warnings.some(({ kind }) => kind === 'selector-unmatched') && action.kind === 'remove-workload')
+    return block('UNKNOWN', `No line names ${action.workload} any more, but one may still select its labels.`)
   const follows = `The policies ${paths.length === 0 || action.kind === 'check' ? '' : 'now '}follow the lines`
   return status === 'ready'
     ? block('OK', `${follows}.`)
@@ -235,6 +238,11 @@ function wordWarning(
       ]
     case 'selector-unchecked':
       return wordUncheckedSelector(warning)
+    case 'selector-unmatched':
+      return [
+        `A line selects ${warning.selector}, which matches no pod. The input does not show whether it matched ${warning.former}.`,
+        'Repeat the command with --old-labels and the labels of its pods.',
+      ]
     case 'call-refused':
       return [`A setting declares ${withPlainArrows(warning.call)}, which got no line: ${warning.problem}`]
     case 'policies-deleted':

@@ -45,7 +45,7 @@ export function wordUncheckedSelector({
 }: Extract<LineWarning, { readonly kind: 'selector-unchecked' }>): readonly string[] {
   return [
     `The input does not show whether ${selector} selects ${former}, so ${successor} got no copy of: ${line}`,
-    `If it does, add that line for ${successor}. Or repeat the command with --from for the old manifest, the new one and their Namespace objects.`,
+    `If it does, add that line for ${successor}. Or repeat the command with --old-labels for the labels of the old pods, and with the Namespace objects in the manifests.`,
   ]
 }
 
@@ -74,25 +74,44 @@ function removeConnectionCommand([client, server]: TypedConnection, directory: s
   return shellCommand`portolan policy remove ${client} ${server}` + placeOf(directory)
 }
 
-export function removeWorkloadCommand(workload: string, directory: string): string {
-  return shellCommand`portolan policy remove --workload ${workload}` + placeOf(directory)
+/** `oldLabels` is set if the files do not show which lines select it. */
+type RemovableWorkload = { readonly workload: string; readonly oldLabels?: string | undefined }
+
+export function removeWorkloadCommand({ workload, oldLabels }: RemovableWorkload, directory: string): string {
+  return shellCommand`portolan policy remove --workload ${workload}` + placeOf(directory) + oldLabelsFlag(oldLabels)
 }
 
-export function layOutLaterRemovals({ warnings }: LinesReport, directory: string): readonly Block[] {
+export function oldLabelsFlag(labels: string | undefined): string {
+  return labels === undefined ? '' : shellCommand` --old-labels ${labels}`
+}
+
+/** Each of `renamings` is `OLD=NEW`. */
+export function layOutLaterRemovals(
+  { warnings }: LinesReport,
+  directory: string,
+  typed: { readonly renamings: readonly string[]; readonly oldLabels?: string | undefined } | undefined,
+): readonly Block[] {
+  const labelsOf = (workload: string): string | undefined =>
+    typed?.renamings.some((renaming) => renaming.startsWith(`${workload}=`)) ? typed.oldLabels : undefined
+  const workloads = warnings.flatMap((warning) => (warning.kind === 'former-stays' ? warning.workload : []))
   return layOutRemovalsAfterRollout(
-    warnings.flatMap((warning) => (warning.kind === 'former-stays' ? warning.workload : [])),
+    workloads.map((workload) => ({ workload, oldLabels: labelsOf(workload) })),
     directory,
   )
 }
 
-export function layOutRemovalsAfterRollout(workloads: readonly string[], directory: string): readonly Block[] {
-  if (workloads.length === 0) return []
+export function layOutRemovalsAfterRollout(
+  removable: readonly RemovableWorkload[],
+  directory: string,
+): readonly Block[] {
+  if (removable.length === 0) return []
+  const names = removable.map(({ workload }) => workload)
   return [
     {
       kind: 'commands',
       label: 'Later',
-      intro: `The rules of ${joinWithLimit(workloads, 3)} stay for the old pods. Once those are gone, remove them:`,
-      commands: workloads.map((workload) => removeWorkloadCommand(workload, directory)),
+      intro: `The rules of ${joinWithLimit(names, 3)} stay for the old pods. Once those are gone, remove them:`,
+      commands: removable.map((one) => removeWorkloadCommand(one, directory)),
     },
   ]
 }

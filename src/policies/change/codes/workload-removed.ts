@@ -14,28 +14,38 @@ export type WorkloadRemoved = {
   readonly connections: readonly string[]
   /** The new workloads that may be this one under another name. */
   readonly candidates: readonly string[]
+  /** The labels of its pods, as in `app=web,tier=front`. It is set if the files do not show which lines select it. */
+  readonly oldLabels?: string
 }
 
 /** A workload whose rules rightly stay for its old pods. Without `hasLines`, its successor only has the same labels. */
-export type RenamedWorkload = { readonly former: string; readonly successor: string; readonly hasLines: boolean }
+export type RenamedWorkload = {
+  readonly former: string
+  readonly successor: string
+  readonly hasLines: boolean
+  readonly oldLabels?: string
+}
 
 /** With a record, `client-replaced` asks about a workload that may have been renamed. */
 export function removedWorkloadItems(change: Change, isUnrecorded: boolean): readonly ListedItem<WorkloadRemoved>[] {
-  return removedWorkloadsOf(change).flatMap(({ workload, name, namespace, connections, candidates, successor }) => {
+  return removedWorkloadsOf(change).flatMap((removed) => {
+    const { workload, name, namespace, connections, candidates, successor, oldLabels } = removed
     if (successor !== undefined || (candidates.length > 0 && !isUnrecorded)) return []
     const items = riskItem<WorkloadRemoved>(viewOf(change.after.lasting, namespace), {
       kind: 'open',
       meaning: `removed ${printOwner(workload)}`,
       extent: connections,
       title: `the change removes ${printOwner(workload)}, and keeps its rules`,
-      situation: { kind: 'workload-removed', workload: name, connections, candidates },
+      situation: { kind: 'workload-removed', workload: name, connections, candidates, ...(oldLabels && { oldLabels }) },
     })
     return items.map((item) => ({ ...item, namespace }))
   })
 }
 
 export function renamedWorkloadsOf(change: Change): readonly RenamedWorkload[] {
-  return removedWorkloadsOf(change).flatMap(({ name, successor }) =>
-    successor === undefined ? [] : { former: name, successor: successor.name, hasLines: successor.hasLines },
+  return removedWorkloadsOf(change).flatMap(({ name, successor, oldLabels }) =>
+    successor === undefined
+      ? []
+      : { former: name, successor: successor.name, hasLines: successor.hasLines, ...(oldLabels && { oldLabels }) },
   )
 }
