@@ -31,15 +31,10 @@ export function servedPortsAt({ workspace, objects }: CheckedFiles, server: Patt
   return workloadsAt(workloadsOfStore(storeOf(workspace)), server).flatMap(({ ports = [] }) => ports)
 }
 
-/** Returns the Service that a name such as `api.shop` or `db-0.db.shop` would be in a cluster. */
+/** Returns the Service that a name such as `api.shop`, `db-0.db.shop` or `api.shop.svc.corp` would be in a cluster. */
 export function serviceOfName(host: string): { readonly namespace: string; readonly name: string } | undefined {
-  const [, name, namespace] = /^(?:[^.*]+-\d+\.)?([^.*]+)\.([^.]+)$/.exec(host) ?? []
+  const [, name, namespace] = /^(?:[^.*]+-\d+\.)?([^.*]+)\.([^.]+)(?:\.svc\..+)?$/.exec(host) ?? []
   return name === undefined || namespace === undefined ? undefined : { namespace, name }
-}
-
-/** No pattern has a name that ends in `.svc`, so this turns `api.shop.svc.cluster.local:80` into `shop/service/api:80`. */
-export function withServiceWord(server: string): string {
-  return server.replace(/^(?:[\w-]+\.)?([\w-]+)\.([\w-]+)\.svc(?:\.[\w.-]*)?(?=:|$)/i, '$2/service/$1')
 }
 
 export function isServiceWord(end: PatternEnd): boolean {

@@ -13,7 +13,7 @@ import { anyValue } from '#policies/record/required-labels'
 import { areValidLabels, isValidNamespace } from '#policies/record/select-pods'
 import { isPods, type Pattern, type PatternEnd, type PatternPorts, type PodsEnd } from './pattern'
 import { joinRanges, portProtocols } from './port-sets'
-import { anyArrow, hasArrow } from './typed-text'
+import { anyArrow, hasArrow, isClusterName } from './typed-text'
 
 /** A part of the text, with the index at which it starts. */
 type Token = { readonly text: string; readonly at: number }
@@ -172,7 +172,7 @@ function parseName(token: Token): PatternEnd {
   if (bad !== undefined)
     throw new Mistake(bad, 'expected a DNS name, of which only the first label can be *', 'shop/* -> *.example.org:443')
   if (labels.length < 2) throw new Mistake(token, 'a DNS name needs its domain', 'shop/web -> api.example.org:443')
-  if (/\.svc(?:\.cluster\.local)?$/.test(name))
+  if (isClusterName(name))
     throw new Mistake(token, 'policies select pods and not Services, so write NAMESPACE/WORKLOAD')
   return { kind: 'name', name }
 }

@@ -1,4 +1,4 @@
-/** The arrows and quotes that keyboards and word processors make of the ones that Portolan prints. */
+/** What people type in place of Portolan's words: the arrows and quotes of word processors, and the names of Services. */
 
 export const anyArrow = /[-‐‑–—−]{1,2}>|=>|[→⟶➔➜⇒]/g
 
@@ -16,4 +16,14 @@ export function withPlainArrows(text: string): string {
 
 export function withoutQuotes(text: string): string {
   return text.replace(/^['"`‘“„«](.*)['"`’”“»]$/s, '$1')
+}
+
+/** True for the name of a Service in the usual cluster domain. No pattern has such a name. */
+export function isClusterName(text: string): boolean {
+  return /\.svc(?:\.cluster\.local)?\.?$/i.test(text)
+}
+
+/** Turns `api.shop.svc.cluster.local:80` into `shop/service/api:80`, which a command resolves to its pods. */
+export function withServiceWord(server: string): string {
+  return server.replace(/^(?:[\w-]+\.)?([\w-]+)\.([\w-]+)\.svc(?:\.[\w.-]*)?(?=:|$)/i, '$2/service/$1')
 }

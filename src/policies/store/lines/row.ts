@@ -12,7 +12,7 @@ import { parseAccessPorts, printAccessPorts } from '#policies/access/access-text
 import { parsePattern, parsePatternPorts } from '#policies/patterns/parse-pattern'
 import type { Pattern, PatternEnd, PatternPorts } from '#policies/patterns/pattern'
 import { isPods, printPorts } from '#policies/patterns/pattern'
-import { withoutQuotes, withPlainArrows } from '#policies/patterns/typed-text'
+import { isClusterName, withoutQuotes, withPlainArrows, withServiceWord } from '#policies/patterns/typed-text'
 import { compareAccessPorts } from '#policies/rules/draft-access'
 import { parseFieldsOf, printWithFields, splitAtFields } from '#policies/store/line-fields'
 import type { EndWord } from './end-word'
@@ -56,7 +56,9 @@ export function parseRow(
   const [, servers = '', ports] = /^(.*?)(?:\s*:\s*([^:\]]*))?$/s.exec(ofServers) ?? []
   const wordsOf = (own: string, side: LineSide): readonly EndWord[] => {
     if (/:(?![^[]*\])/.test(own)) parsePattern(head, `${place}:`)
-    return own.split(/\s+or\s+/).map((word) => parseEndWord(word, side, place))
+    return own
+      .split(/\s+or\s+/)
+      .map((word) => parseEndWord(side === 'server' && isClusterName(word) ? withServiceWord(word) : word, side, place))
   }
   const row = {
     verb,
