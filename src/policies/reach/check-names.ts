@@ -3,6 +3,7 @@
 import { didYouMean } from '#base/closest-name'
 import { isGlob, matchesGlob } from '#base/glob'
 import { printIp } from '#base/ip'
+import { podNameHint } from '#base/pod-name-hint'
 import { hasPort } from '#base/port-range'
 import { joinWithLimit } from '#base/text'
 import { FlagError } from '#diagnosis/context/query-error'
@@ -92,6 +93,7 @@ export function problemOfEnd(
     return `${namespace}/${end.name} is a Service, and policies select pods; write ${joinWithLimit(backends.map(titleOf), 3)}`
   const elsewhere = [...inventory.byKey.values()].filter(({ name }) => name === end.name)
   const hint =
+    podNameHint(`${namespace}/${end.name}`, all.map(titleOf)) ??
     didYouMean(`${namespace}/${end.name}`, all.map(titleOf)) ??
     (elsewhere.length > 0 ? `; did you mean ${elsewhere[0]?.key.toLowerCase()}?` : listed(all.map(titleOf)))
   return `${lacks} workload ${printEnd(end)}${hint}`

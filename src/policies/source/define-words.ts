@@ -2,6 +2,7 @@
 
 import { didYouMean } from '#base/closest-name'
 import { isGlob } from '#base/glob'
+import { podNameHint } from '#base/pod-name-hint'
 import { badRequest } from '#diagnosis/context/query-error'
 import { canHaveName } from '#objects/model/name-policy'
 import { undefinedWordsOf } from '#policies/check/check-rules'
@@ -88,7 +89,8 @@ function whyUndefined({ pattern, text }: EndWord, known: WorkloadTable, cluster:
   if (pattern?.kind !== 'workload')
     return `the files lack the addresses of ${text}; add the cluster with --context or --from, or write their subnet`
   const name = `${pattern.namespace}/${pattern.name}`
-  const hint = didYouMean(name, known.keys())
+  const present = cluster?.pods().map((pod) => `${pod.namespace}/${pod.name}`) ?? []
+  const hint = podNameHint(name, [...known.keys(), ...present]) ?? didYouMean(name, known.keys())
   if (hint !== undefined) return `there is no workload ${name}${hint}`
   const ofObjects = cluster?.problemOfEnd(pattern)
   const advice = `name its manifests with --from, or add the line "workload ${name} Deployment app=${pattern.name}" with its kind and labels`

@@ -3,6 +3,7 @@
 import { didYouMean } from '#base/closest-name'
 import { distinctValues } from '#base/distinct-values'
 import { memoize, once } from '#base/memoize'
+import { podNameHint } from '#base/pod-name-hint'
 import { joinWithLimit } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
 import { kindOfAlias } from '#objects/model/kind-aliases'
@@ -62,6 +63,9 @@ export function requireFormerLines(input: PodsInput, end: WorkloadEnd): readonly
   const lines = findWorkloadLines(input, end)
   if (lines.length > 0) return lines
   const name = printEnd(end)
+  const problem = `no access file and no manifest has the workload ${name}`
+  const ofPod = podNameHint(name, knownNamesOf(input))
+  if (ofPod !== undefined) throw badRequest(`${problem}${ofPod}`)
   const unmatched = unmatchedSelectorsOf(input, end.namespace)
   const likely = unmatched.filter(({ pods }) => Object.values(pods.matchLabels).includes(end.name))
   const hint = likely.length > 0 ? undefined : didYouMean(name, knownNamesOf(input))
@@ -69,7 +73,7 @@ export function requireFormerLines(input: PodsInput, end: WorkloadEnd): readonly
   const example = labelsText(Object.fromEntries(likely.flatMap(({ pods }) => Object.entries(pods.matchLabels))))
   throw badRequest(
     [
-      `no access file and no manifest has the workload ${name}${hint ?? ''}`,
+      `${problem}${hint ?? ''}`,
       ...(offered.length === 0 ? [] : [`Lines select ${joinWithLimit(offered, 5)}, which no pod of the input has.`]),
       `If lines select it by labels, repeat the command with those of its pods, as in: --old-labels ${example || `app=${end.name}`}`,
     ].join('\n'),
