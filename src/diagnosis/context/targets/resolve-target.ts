@@ -4,6 +4,7 @@ import { didYouMean } from '#base/closest-name'
 import { invariant } from '#base/invariant'
 import { canonicalIp, explainBadIp, type Family, type Ip, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
+import { podNameHint } from '#base/pod-name-hint'
 import { compareText, joinWithLimit } from '#base/text'
 import { workloadOfPod } from '#flows/pod-workload'
 import { isEntity } from '#network/cilium/identities/entities'
@@ -149,7 +150,10 @@ function notFound(sentence: string, names: readonly string[], { noun, name, othe
     (other) => other !== name && other.endsWith(name.slice(name.indexOf('/'))),
   )
   const hint = elsewhere.length > 0 ? `; did you mean ${elsewhere.slice(0, 3).join(' or ')}?` : `: ${known}`
-  return new QueryError('usage.not-found', `${sentence}${didYouMean(name, [...names, ...others]) ?? hint}`)
+  return new QueryError(
+    'usage.not-found',
+    `${sentence}${didYouMean(name, [...names, ...others]) ?? podNameHint(name, others) ?? hint}`,
+  )
 }
 
 type Missing = { readonly noun: string; readonly name: string; readonly others?: readonly string[] }
