@@ -43,6 +43,8 @@ export type ChangeSetting = {
   readonly namespace: string | undefined
   /** Repeats the review without its base and its decisions. */
   readonly command: string
+  /** The options of `command` that a command on the lines takes too. */
+  readonly lineOptions: string
   readonly choices: Choices
   readonly isUnrecorded: boolean
   readonly context: Context
@@ -60,7 +62,7 @@ export type OpenedChange = {
 }
 
 /** `warnings` are the problems of the record. */
-export type JudgedChange = Pick<ChangeSetting, 'directory' | 'base' | 'command'> & {
+export type JudgedChange = Pick<ChangeSetting, 'directory' | 'base' | 'command' | 'lineOptions'> & {
   readonly review: ChangeReview
   readonly warnings: readonly Finding[]
   readonly written: readonly string[]
@@ -79,10 +81,10 @@ export async function judgeChange(
   { files, stores, scope }: OpenedChange,
   judgedApart: readonly string[] = [],
 ): Promise<JudgedChange> {
-  const { context, namespace, isUnrecorded, directory, command } = setting
+  const { context, namespace, isUnrecorded, directory, command, lineOptions } = setting
   const [base, head] = stores
   const unreadHosts = setting.reading.download ? [] : unreadHostsOf(head.repository)
-  const place = { directory, command, base: setting.base, unreadHosts }
+  const place = { directory, command, lineOptions, base: setting.base, unreadHosts }
   const namesIn = ({ workloads, pods }: Directory): readonly string[] => {
     const running = [...workloads, ...pods].flatMap((one) => one.namespace || [])
     const written = stores.flatMap(({ repository }) => namespacesOfRepository(repository))

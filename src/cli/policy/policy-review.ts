@@ -24,6 +24,8 @@ type ReviewCall = Partial<Pick<PrintSetting, 'listsUsual' | 'write'>> & {
   readonly decisions?: readonly GivenDecision[]
   /** The options of the command line that change the input. */
   readonly options?: string
+  /** Those of them that a command on the lines takes too. */
+  readonly lineOptions?: string
 }
 
 const commonTasks = `Common tasks:
@@ -98,7 +100,10 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
     .action(async (directory: string | undefined, flags: ReviewFlags) => {
       // The printed commands name a broker of the cluster without a URL.
       await discoverBroker(flags.broker ?? '')
-      end(await runReview(io, directory, flags, { decisions: decisions(), options: repeatOptions(command) }))
+      const lineOptions = repeatOptions(command, /^(?:from|kubeconfig|context|as|asGroup|charts|download|values)$/)
+      end(
+        await runReview(io, directory, flags, { decisions: decisions(), options: repeatOptions(command), lineOptions }),
+      )
     })
 }
 
@@ -106,7 +111,7 @@ export async function runReview(
   io: Io,
   directory: string | undefined,
   flags: ReviewFlags,
-  { decisions = [], options = '', listsUsual = false, write }: ReviewCall = {},
+  { decisions = [], options = '', lineOptions = '', listsUsual = false, write }: ReviewCall = {},
 ): Promise<ExitCode> {
   const { namespace, output, base } = flags
   rejectMisuse(io, directory, flags, decisions)
@@ -136,6 +141,8 @@ export async function runReview(
       flags: withLabel,
       command,
       commandOf,
+      lineOptions,
+      unrecordedOptions: reading.isOwnCluster ? lineOptions : chartOptions(flags),
       context,
       reading,
       isUnrecorded: !namesRecord(flags),
@@ -263,12 +270,13 @@ function rejectFlagsForRecord(
     )
 }
 
-/** The options of the command line that change the input, without a password. */
-function repeatOptions(command: Command): string {
+/** The options of the command line that change the input, without a password. `names` limits them. */
+function repeatOptions(command: Command, names = /./): string {
   const words = command.options.flatMap((option) => {
     const name = option.attributeName()
     if (
       command.getOptionValueSource(name) !== 'cli' ||
+      !names.test(name) ||
       /^(?:base|ask|allow|deny|never|enforce|except|remove|reason|interactive|web|output|namespace|allNamespaces)$/.test(
         name,
       ) ||

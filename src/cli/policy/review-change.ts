@@ -29,6 +29,8 @@ type ClustersSetting = ChangeSetting & {
   readonly flags: ReviewFlags
   /** The command for another directory, with the input of this one or without a record. */
   readonly commandOf: (directory: string, hasRecord: boolean) => string
+  /** Replaces `lineOptions` for a cluster that the input does not cover. */
+  readonly unrecordedOptions: string
 }
 
 export async function reviewChange(io: Io, setting: ClustersSetting): Promise<ExitCode> {
@@ -143,7 +145,13 @@ async function judgeCluster(
   const flags = { ...withoutRecord(setting.flags), base }
   try {
     const input = await openReviewInput(io, directory, flags)
-    const unrecorded = { ...own, ...input, isUnrecorded: true, openRecord: () => openRecord(io, flags) }
+    const unrecorded = {
+      ...own,
+      ...input,
+      lineOptions: setting.unrecordedOptions,
+      isUnrecorded: true,
+      openRecord: () => openRecord(io, flags),
+    }
     return await judgeChange(unrecorded, await openChange(unrecorded))
   } catch (error) {
     if (error instanceof Failure && !setting.reading.isOwnCluster) return error

@@ -20,6 +20,7 @@ import { besideClosed, layOutAccess, wordUnexplained } from './lay-out-access'
 import { layOutItem } from './lay-out-items'
 import { layOutLifecycleSteps } from './lay-out-lifecycle'
 import { type Block, field, gap } from './layout'
+import { placeOf } from './lifecycle-words'
 import { wordEntrances } from './loss-words'
 import { layOutChangedPatterns, wordWeakenedGuarantees } from './pattern-words'
 import { counted, dayOf, firstLines } from './phrases'
@@ -51,6 +52,8 @@ export type ChangeLayout = {
   readonly written: readonly string[]
   /** Repeats the review without its base and its decisions. */
   readonly command: string
+  /** The options of `command` that a command on the lines takes too. */
+  readonly lineOptions?: string | undefined
   readonly base: string
   /** The reviewed directory, for the commands that edit its lines. */
   readonly directory?: string | undefined
@@ -115,7 +118,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     ...layOutDownload(`${layout.command}${shellCommand` --base ${layout.base}`}`, layout.unreadHosts ?? []),
     ...layOutLifecycleSteps(change, layout.directory),
     ...layOutLineSteps(change, layout.directory),
-    ...layOutNextSteps(items, layout),
+    ...layOutNextSteps(items, layout, change.isUnrecorded === true),
   ]
 }
 
@@ -338,7 +341,13 @@ function layOutProblems(items: readonly ChangeItem[], isWide: boolean): readonly
  * Lays out the commands that decide or accept the items.
  * Only the repairs of declared calls and of renamed workloads name their ids, because every other item is worth reading.
  */
-function layOutNextSteps(items: readonly ChangeItem[], { command, base }: ChangeLayout): readonly Block[] {
+function layOutNextSteps(
+  items: readonly ChangeItem[],
+  { command, base, directory = 'DIR', lineOptions = '' }: ChangeLayout,
+  isUnrecorded: boolean,
+): readonly Block[] {
+  // With a record, only a review can accept a workload that has none.
+  const linePlace = isUnrecorded ? placeOf(directory) + lineOptions : undefined
   const acceptable = items.filter(({ isAcceptable }) => isAcceptable).map(({ id }) => id)
   const needsEdit = items.some(({ isAcceptable, choices }) =>
     choices.some(({ verb }) => !isAcceptable || verb !== 'allow'),
@@ -357,7 +366,7 @@ function layOutNextSteps(items: readonly ChangeItem[], { command, base }: Change
   }
   return [
     ...layOutReplacements(items, command),
-    ...layOutDeclaredRepair(items, command),
+    ...layOutDeclaredRepair(items, { command, linePlace }),
     ...(needsEdit ? [deciding] : []),
     ...(acceptable.length > 0 ? [accepting] : []),
   ]

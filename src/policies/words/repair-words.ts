@@ -1,15 +1,25 @@
-/** The one command that allows the calls which a change declares, and which its policies would deny. */
+/** The commands that allow the calls which a change declares, and which its policies would deny. */
 
+import { undefinedOnError } from '#base/failure'
+import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { ChangeItem } from '#policies/change/review-change'
+import { typedConnectionOf } from '#policies/check/verdict'
+import { parsePattern } from '#policies/patterns/parse-pattern'
 import { canBeProposed, type ReviewChoice } from '#policies/review/describe-item'
 import type { Block } from './layout'
 import { counted } from './phrases'
 
 type Repair = { readonly item: ChangeItem; readonly choice: ReviewChoice }
 
-/** `command` repeats the review without its base. A recorded call needs its own flag, because it can be an intruder's. */
-export function layOutDeclaredRepair(items: readonly ChangeItem[], command: string): readonly Block[] {
+/** `command` repeats the review without its base. `linePlace` has the directory and the options for a command on the lines. */
+type RepairLayout = { readonly command: string; readonly linePlace: string | undefined }
+
+/** A recorded call needs its own flag, because it can be an intruder's. */
+export function layOutDeclaredRepair(
+  items: readonly ChangeItem[],
+  { command, linePlace }: RepairLayout,
+): readonly Block[] {
   const repairs = items.filter(isOnlyDeclared).flatMap((item) => {
     const choice = item.choices.find(({ verb }) => verb === 'allow')
     return choice !== undefined && canBeProposed(choice) ? { item, choice } : []
@@ -32,7 +42,25 @@ export function layOutDeclaredRepair(items: readonly ChangeItem[], command: stri
     ...(workloads.length === 0 ? [] : ['Any other call of a new workload will fail.']),
   ]
   const flags = ids.map((id) => ` --allow ${id}`).join('')
-  return [{ kind: 'commands', label: 'To allow', intro: sentences.join(' '), commands: [command + flags] }]
+  const commands = (linePlace === undefined ? undefined : allowCommandsOf(repairs, linePlace)) ?? [command + flags]
+  return [{ kind: 'commands', label: 'To allow', intro: sentences.join(' '), commands }]
+}
+
+/**
+ * A review claims the whole directory, so it fails for an old fault elsewhere. `policy allow` claims only its connection.
+ * It is undefined if the grammar has no words for one of the rules.
+ */
+function allowCommandsOf(repairs: readonly Repair[], place: string): readonly string[] | undefined {
+  const patterns = repairs.flatMap(({ choice: { admits = [''] } }) =>
+    admits.map((text) => undefinedOnError(() => parsePattern(text, ''))),
+  )
+  const commands = patterns.flatMap((pattern) => {
+    const [client, server] = pattern === undefined ? [] : typedConnectionOf(pattern)
+    return client === undefined || server === undefined
+      ? []
+      : shellCommand`portolan policy allow ${client} ${server}` + place
+  })
+  return commands.length > 0 && commands.length === patterns.length ? [...new Set(commands)] : undefined
 }
 
 function isEndOf({ facts: [situation] }: ChangeItem, { item }: Repair): boolean {
