@@ -131,14 +131,18 @@ describe('policy remove --workload', () => {
     expect(await checkChange(mill)).toMatchObject({ code: 0 })
   })
 
-  test.each([
-    [
-      'also selects a workload of another namespace',
-      { 'apps/yard.yaml': `${namespace('yard', 'store')}---\n${deployment('yard/silo')}` },
-    ],
-    ['has the labels of a namespace that the input lacks', { 'apps/namespaces.yaml': namespace('mill') }],
-  ])('keeps a line that %s, and prints its command', async (_, more) => {
-    const mill = await importedMill(more)
+  test('keeps a line that still serves a workload of another namespace', async () => {
+    const mill = await importedMill({
+      'apps/yard.yaml': `${namespace('yard', 'store')}---\n${deployment('yard/silo')}`,
+    })
+    mill.remove('apps/store/silo.yaml')
+    expect(await mill.run('policy', 'remove', '--workload', 'store/silo', '.')).toMatchObject({ code: 0 })
+    expect(linesOf(mill).join()).toContain('{team=store}/app=silo')
+    expect(await checkChange(mill)).toMatchObject({ code: 0 })
+  })
+
+  test('keeps a line that has the labels of a namespace that the input lacks, and prints its command', async () => {
+    const mill = await importedMill({ 'apps/namespaces.yaml': namespace('mill') })
     mill.remove('apps/store/silo.yaml')
     const { code, out } = await mill.run('policy', 'remove', '--workload', 'store/silo', '.')
     expect([code, out.split(/ {2,}/)[0]]).toEqual([1, 'NOT READY'])
