@@ -25,7 +25,7 @@ import { lintHalves } from './lint-halves'
 export function queryLint(
   context: Context,
   namespace?: string,
-  { keepsUnmatched = false, findsHalves = true } = {},
+  { keepsUnmatched = false, findsHalves = true, findsIdleRules = true } = {},
 ): Report<readonly Finding[]> & { readonly policyCount: number } {
   const { cluster } = context
   requireNamespace(cluster, namespace)
@@ -39,7 +39,7 @@ export function queryLint(
   const found = [
     ...shared,
     ...findings.filter(isAboutPolicies),
-    ...lintPolicies(preparedPoliciesOf(context).base),
+    ...lintPolicies(preparedPoliciesOf(context).base, { findsIdleRules }),
     ...(findsHalves ? lintHalves(context, preparedPoliciesOf(context).base) : []),
     ...lintAutopath(context),
     ...lintTrafficPolicies(cluster),

@@ -98,7 +98,9 @@ export function createBlockFinder(context: Context, collect: () => Evidence): Bl
 
 function hasDenial(file: StoredFile): boolean {
   const { decisions, patterns } = parseTextOf(file)
-  return [...decisions, ...patterns, ...outlineOf(file).connections].some(({ verb }) => verb === 'deny')
+  // Most access files do not even have the word, and those need no parsing.
+  const connections = /deny/i.test(file.access ?? '') ? outlineOf(file).connections : []
+  return [...decisions, ...patterns, ...connections].some(({ verb }) => verb === 'deny')
 }
 
 /** Returns a need with only this pair. It has the key of the recorded need that the pair belongs to. */

@@ -45,29 +45,38 @@ export const policiesRule: Rule = {
       ...unenforcedFindings(context),
       ...skippedPolicyFindings(context),
       ...policyLimitFindings(context),
-      ...(scope.units.length > 0
-        ? unexplainedLint(context)
-        : withoutAbsentPods(context.cluster, unexplainedLint(context))),
+      ...(scope.units.length > 0 ? unexplainedLint(scope) : withoutAbsentPods(context.cluster, unexplainedLint(scope))),
     ])
       if (!stated.has(finding.message)) yield weigh(scope, finding)
   },
 }
 
+/** A rule without effect breaks no connection, so a question does not compare every rule with the others. */
+function unexplainedLint({ context, focus }: Scope): readonly Finding[] {
+  return focus === undefined ? lintForCheck(context) : lintForQuestion(context)
+}
+
+const lintForCheck = memoizePerContext((context) => lintWithoutExplained(context, { findsIdleRules: true }))
+const lintForQuestion = memoizePerContext((context) => lintWithoutExplained(context, { findsIdleRules: false }))
+
 /** `peerMistakesRule` gives the reason why some peers match nothing. */
-const unexplainedLint = memoizePerContext((context) => {
+function lintWithoutExplained(
+  context: Context,
+  { findsIdleRules }: { readonly findsIdleRules: boolean },
+): readonly Finding[] {
   const explained = new Set(peerMistakesOf(context.cluster).map(fieldOf))
   return queryLint(
     context.gaps.some(isMeshGap) ? { ...context, gaps: context.gaps.filter((gap) => !isMeshGap(gap)) } : context,
     undefined,
     // `check` reports each declared call that fails, whether or not one end has its rule.
-    { keepsUnmatched: true, findsHalves: false },
+    { keepsUnmatched: true, findsHalves: false, findsIdleRules },
   ).result.filter((one) => !isUnmatchedPeer(one) || !explained.has(fieldOf(one)))
-})
+}
 
 /** The namespaces in which a policy allows clients that are not in the input. */
-export function namespacesWithUnseenClients(context: Context): ReadonlySet<string | undefined> {
-  const isManifests = !hasRealPods(context.cluster)
-  const unseen = unexplainedLint(context).filter(
+export function namespacesWithUnseenClients(scope: Scope): ReadonlySet<string | undefined> {
+  const isManifests = !hasRealPods(scope.context.cluster)
+  const unseen = unexplainedLint(scope).filter(
     (one) =>
       isUnmatchedPeer(one) && (one.severity === 'info' || (isManifests && one.code === 'policy.namespace-unlabelled')),
   )

@@ -49,7 +49,7 @@ export const servicesRule: Rule = {
   kinds: [],
   spansNamespaces: true,
   *run(scope) {
-    const withUnseenClients = namespacesWithUnseenClients(scope.context)
+    const withUnseenClients = namespacesWithUnseenClients(scope)
     const services = servicesIn(scope)
     for (const [index, service] of services.entries()) {
       yield `checking Service ${index + 1} of ${services.length}`

@@ -14,7 +14,10 @@ import { lintSelectors } from './lint-selectors'
 import { lintShadowedRules } from './lint-shadows'
 
 /** Findings are sorted by object, then by field path. */
-export function lintPolicies(policyIndex: PolicyIndex, { isPartial = false } = {}): readonly Finding[] {
+export function lintPolicies(
+  policyIndex: PolicyIndex,
+  { isPartial = false, findsIdleRules = true } = {},
+): readonly Finding[] {
   const { cluster } = policyIndex
   if (countPolicies(cluster) === 0) return []
   const context = { ...createLintContext(policyIndex), isPartial }
@@ -23,7 +26,7 @@ export function lintPolicies(policyIndex: PolicyIndex, { isPartial = false } = {
     ...lintIsolation(cluster),
     ...lintPorts(context),
     ...lintDns(context),
-    ...lintShadowedRules(context),
+    ...(findsIdleRules ? lintShadowedRules(context) : []),
     ...lintCidrs(cluster),
     ...lintCombinedEffects(context),
     ...lintCilium(context),
