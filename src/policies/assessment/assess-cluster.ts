@@ -2,7 +2,7 @@
 
 import { printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
-import { memoize } from '#base/memoize'
+import { memoize, once } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import { createContext, withPolicyEngineOf } from '#diagnosis/context/context'
 import { withEnforcementAssumed, withoutIgnoredGuardrails } from '#diagnosis/context/platform/enforcement'
@@ -162,7 +162,7 @@ function compile(
   // Only the files may show the network plugin, so the needs cannot be built before their first version is read.
   const applied = withEnforcementAssumed(withPolicyEngineOf(evidence.context, context))
   const hasWrittenRule = findWrittenRules(workspace)
-  const clusterNeeds = earlier?.clusterNeeds ?? buildNeeds(applied, evidence, hasWrittenRule)
+  const clusterNeeds = earlier?.clusterNeeds ?? needsOnDemand(applied, evidence, hasWrittenRule)
   const sources = { ...evidence, isPluginUnknown: context.environment.policyEngine.source === 'default' }
   const policiesOf = (state: Cluster): PolicyIndex => reviewedPoliciesOf({ ...context, cluster: state })
   const rollout = {
@@ -213,6 +213,23 @@ function compile(
         : lasting === applied.cluster
           ? today
           : createLedger(sources, clusterNeeds, policiesOf(lasting))),
+  }
+}
+
+/** A command about one connection evaluates only its pattern, and so never builds the needs of the cluster. */
+function needsOnDemand(context: Context, evidence: Evidence, hasWrittenRule: HasWrittenRule): ClusterNeeds {
+  const built = once(() => buildNeeds(context, evidence, hasWrittenRule))
+  return {
+    get all() {
+      return built().all
+    },
+    get byNamespace() {
+      return built().byNamespace
+    },
+    get homeless() {
+      return built().homeless
+    },
+    podStartsOf: (owner) => built().podStartsOf(owner),
   }
 }
 

@@ -1,6 +1,7 @@
 /** Reduces the flows and the objects to the evidence about the cluster, or about one namespace. */
 
 import { getOrAdd } from '#base/get-or-add'
+import { once } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import { isMeshGap } from '#diagnosis/context/mesh'
 import { unverifiedNamespace } from '#flows/capture-gaps'
@@ -195,7 +196,6 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
       const namespaces = new Set(names.filter((name) => inventory.byLabel.has(name) && isReviewed(name)).sort())
       const now = scope.now ?? until
       const since = scope.since ?? now - defaultWindow
-      const implied = [...namespaces].flatMap((name) => replicaTraffic(context, name))
       const silentDays = findSilentDays(flowDays)
       const records = new Map<string, NamespaceRecord>()
       const measure = (namespace: string): NamespaceRecord => ({
@@ -229,7 +229,10 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
         namedCallsElsewhere: [...namedCalls.values()],
         activityElsewhere: activityByOwner(elsewhere, inventory),
         probePortsOf: probePorts(context, inventory),
-        declared: [...declaredIn(context, later), ...implied],
+        declaredTraffic: once(() => [
+          ...declaredIn(context, later),
+          ...[...namespaces].flatMap((name) => replicaTraffic(context, name)),
+        ]),
         lastRecorded: lastRecordedOf(inventory, times.values()),
         later,
         unlisted,

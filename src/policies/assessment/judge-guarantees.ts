@@ -164,8 +164,9 @@ export function isMissing(
   end: PodsEnd,
 ): boolean {
   if (end.kind === 'workload') return matchesNoPod(assessment, end)
-  const { namespaces, namedNamespaces } = populationOf(assessment)
-  return !isGlob(end.namespace) && !namespaces.has(end.namespace) && !namedNamespaces.has(end.namespace)
+  const { namespace } = end
+  const population = populationOf(assessment)
+  return !isGlob(namespace) && !population.namespaces.has(namespace) && !population.namedNamespaces.has(namespace)
 }
 
 export function matchesNoPod(assessment: Pick<ClusterAssessment, 'inventory' | 'unlisted'>, end: PodsEnd): boolean {

@@ -4,7 +4,7 @@ import { printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { addToGroup, groupBy } from '#base/group-by'
 import { invariant } from '#base/invariant'
-import { memoize } from '#base/memoize'
+import { memoize, once } from '#base/memoize'
 import { type AuditEndpoint, resolvedPod } from '#network/policy/audit/flow-endpoints'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
@@ -68,6 +68,7 @@ export function viewOf(assessment: ClusterAssessment, namespace: string): Assess
     const { policyIndex, clusterNeeds } = assessment
     const input = assessment.workspace.get(namespace)
     invariant(input !== undefined, `the workspace has the namespace ${namespace}`)
+    const needs = once(() => [...(clusterNeeds.byNamespace.get(namespace) ?? []), ...clusterNeeds.homeless])
     return {
       ...assessment,
       ...assessment.recordOf(namespace),
@@ -77,7 +78,9 @@ export function viewOf(assessment: ClusterAssessment, namespace: string): Assess
       root: rootOf(input),
       files: input.files,
       parsed: parseInput(namespace, input),
-      needs: [...(clusterNeeds.byNamespace.get(namespace) ?? []), ...clusterNeeds.homeless],
+      get needs() {
+        return needs()
+      },
       policies: [namespace, ''].flatMap((name) => policiesByNamespace(policyIndex).get(name) ?? []),
       subjects: subjectsOf(assessment, namespace),
       unlabeledPod: unlabeledPodOf(assessment, namespace),

@@ -43,7 +43,7 @@ import { addServiceNeeds } from './service-needs'
 
 export type NeedEvidence = Omit<NeedSources, 'evaluator' | 'revisions'> &
   Lifetimes & {
-    readonly declared: readonly DeclaredTraffic[]
+    readonly declaredTraffic: () => readonly DeclaredTraffic[]
     /** Only the needs with an end in one of these are built. */
     readonly namespaces: ReadonlySet<string>
     /** The calls to names from the namespaces whose flows are not in the record. */
@@ -68,7 +68,7 @@ export function buildNeeds(
   addPresentEndpoints(found.values(), sources)
   addServiceNeeds(found, sources)
   addDeclaredNeeds(found, sources, [
-    ...withoutScrapedPorts(sources.inventory, found.values(), evidence.declared),
+    ...withoutScrapedPorts(sources.inventory, found.values(), evidence.declaredTraffic()),
     ...recordedEntranceTraffic(withoutPolicies(context), found.values(), evidence.since),
   ])
   addInheritedNeeds(found, sources, evidence)

@@ -71,14 +71,12 @@ function isReplicaName(host: string, service: string): boolean {
   return host.replace(/^[^.]+-\d+\./, '') === service
 }
 
-export function problemOfEnd(
-  { inventory, namespaces, namedNamespaces, isPartial }: Known,
-  end: PodsEnd,
-): string | undefined {
+export function problemOfEnd(known: Known, end: PodsEnd): string | undefined {
+  const { inventory, namespaces, isPartial } = known
   const { namespace } = end
   const lacks = isPartial ? 'the input has no' : 'there is no'
   const all = [...inventory.byKey.values()].filter((owner) => matchesGlob(namespace, owner.namespace))
-  if (!isGlob(namespace) && !namespaces.has(namespace) && !namedNamespaces.has(namespace) && all.length === 0)
+  if (!isGlob(namespace) && !namespaces.has(namespace) && !known.namedNamespaces.has(namespace) && all.length === 0)
     return `${lacks} namespace ${namespace}${suggest(namespace, [...namespaces])}`
   const found = ownersOfEnd(inventory, end)
   if (end.kind === 'labels') return found.length > 0 ? undefined : problemOfLabels(end.labels, all)

@@ -3,7 +3,7 @@
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { type Ip, ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
-import { memoize } from '#base/memoize'
+import { memoize, once } from '#base/memoize'
 import { addressBitsOf, type Prefix, parsePrefixOrIp } from '#base/prefix'
 import type { Context } from '#diagnosis/context/context'
 import type { KnownPod } from '#flows/directory'
@@ -111,8 +111,8 @@ function createPopulation(sources: PopulationSources): Population {
   ])
   const revisions = createRevisions(inventory, policyIndex)
   const isPartial = hasOnlyManifestPods(policyIndex.cluster)
-  const namedNamespaces = new Set(
-    isPartial ? namespacesOfPeers(policyIndex).filter((name) => !namespaces.has(name)) : [],
+  const namedNamespaces = once(
+    () => new Set(isPartial ? namespacesOfPeers(policyIndex).filter((name) => !namespaces.has(name)) : []),
   )
   return {
     context: sources.context,
@@ -120,7 +120,10 @@ function createPopulation(sources: PopulationSources): Population {
     inventory,
     namespaces,
     isPartial,
-    namedNamespaces,
+    // It reads every rule of the cluster, and matters only for a namespace that the input lacks.
+    get namedNamespaces() {
+      return namedNamespaces()
+    },
     podAddresses,
     podsOf,
     runningPodsOf,

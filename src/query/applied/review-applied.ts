@@ -281,15 +281,17 @@ function assess(
   collection.add(flows.flatMap((flow) => withPresentService(context.cluster, flow) ?? []))
   const evidence = collection.finish([])
   const namespaces = new Set(flows.flatMap(({ pod }) => pod.namespace ?? []))
-  const declared = evidence.declared.filter(({ source, target }) =>
-    [source, target].some((end) => end.kind === 'pod' && namespaces.has(end.pod.namespace)),
-  )
+  const declared = evidence
+    .declaredTraffic()
+    .filter(({ source, target }) =>
+      [source, target].some((end) => end.kind === 'pod' && namespaces.has(end.pod.namespace)),
+    )
   // The flows can name a namespace that has been deleted.
   const existing = [...evidence.namespaces].filter((name) =>
     evidence.inventory.byLabel.get(name)?.some((owner) => owner.running.size > 0 && !isSilentTestPod(owner)),
   )
   const workspace = new Map(existing.map((name) => [name, copiedInput(context.cluster, name)]))
-  return createAssessor({ ...evidence, context, namespaces, declared })(workspace, new Set())
+  return createAssessor({ ...evidence, context, namespaces, declaredTraffic: () => declared })(workspace, new Set())
 }
 
 function isCurrent(
