@@ -19,7 +19,7 @@ import { namesObjects } from './names-objects'
 import { type OwnObjectFlags, readOwnObjects } from './read-own-objects'
 
 /** `manifests` is the result of `findManifests`. */
-export type ObjectPlaces = Pick<ReadOptions, 'parse'> & {
+export type ObjectPlaces = Pick<ReadOptions, 'parse' | 'readBytes'> & {
   readonly directory: string
   readonly manifests: string | undefined
 }

@@ -10,7 +10,7 @@ import type { ReadOptions } from '#sources/read-text'
 import { basename, relative, resolve } from '#system/paths'
 import type { LoadedObjects } from '../input/read-inputs-objects'
 
-export type OwnObjectFlags = Pick<ReadOptions, 'charts' | 'download' | 'values' | 'parse'> & {
+export type OwnObjectFlags = Pick<ReadOptions, 'charts' | 'download' | 'values' | 'parse' | 'readBytes'> & {
   readonly base?: string
   readonly namespace?: string | undefined
   readonly allNamespaces?: boolean
@@ -26,7 +26,7 @@ export async function readOwnObjects(
   flags: OwnObjectFlags,
   { namesRoot = false } = {},
 ): Promise<{ readonly objects: LoadedObjects; readonly doubts: readonly string[] }> {
-  const { base, charts, download, values, parse } = flags
+  const { base, charts, download, values, parse, readBytes } = flags
   const trees = base === undefined ? undefined : await pairTrees(base, directory)
   const path = trees?.base.directory ?? directory
   if (!isDirectory(path))
@@ -38,6 +38,7 @@ export async function readOwnObjects(
     download,
     values: trees === undefined ? values : pathsInBase(values, trees.base, trees.head),
     ...(parse && { parse }),
+    readBytes,
     isRepository: true,
     // A chart that is the directory itself gets its release name from the head on both sides.
     rootName: trees && basename(resolve(trees.head.directory)),

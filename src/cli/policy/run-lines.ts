@@ -63,7 +63,7 @@ export async function runLines(
     if (!('connection' in action) && action.kind !== 'close') rejectEmptyDirectory(workspace, directory)
     if (base !== undefined) io.err(noteOnSharedBase(base))
     io.onStep?.('compiling and checking the lines')
-    const places = { directory, manifests: findManifests(store.repository), parse }
+    const places = { directory, manifests: findManifests(store.repository), ...store.reading }
     const outcome = await withObjects(io, places, flags, (objects) => command(workspace, { today, objects, commandOf }))
     return { ...outcome, ...opened }
   }

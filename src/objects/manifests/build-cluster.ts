@@ -75,6 +75,13 @@ export function buildCluster(objects: readonly RawObject[], options: BuildOption
   return builder.build()
 }
 
+/** Parses one object, and assumes none of the pods, nodes and addresses that it would get in a cluster. */
+export function parseAlone(object: RawObject): Cluster {
+  const draft = createClusterDraft()
+  addObject(object, draft)
+  return clusterOf(draft)
+}
+
 export function createClusterBuilder(options: BuildOptions = {}): ClusterBuilder {
   const draft = createClusterDraft()
   return {

@@ -7,7 +7,7 @@ import { memoize } from '#base/memoize'
 import { namespaceOfDirectory } from '#base/portable-name'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { replicaSetOfRollout } from '#objects/manifests/argo-rollout'
-import { buildCluster } from '#objects/manifests/build-cluster'
+import { buildCluster, parseAlone } from '#objects/manifests/build-cluster'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Namespace } from '#objects/model/cluster'
 import { isExposed } from '#objects/model/service'
@@ -188,7 +188,8 @@ function directoryOf(object: RawObject): ObjectDirectory {
 }
 
 function parseDirectory(object: RawObject): ObjectDirectory {
-  const cluster = buildCluster([object]).value
+  // The template of a workload is complete, and its placeholder pods would not be used.
+  const cluster = /^(?:Pod|Service|Namespace)$/.test(object.kind) ? buildCluster([object]).value : parseAlone(object)
   const { workloads, pods, services } = directoryOfCluster(cluster)
   const bare = object.kind === 'Pod' ? pods : []
   const ofPods = bare.map(({ namespace, name, labels, isHostNetwork, ports }) => ({

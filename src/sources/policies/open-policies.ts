@@ -65,6 +65,8 @@ export type OpenedNamespace = NamespaceInput & {
 
 export type PolicyStore = {
   readonly repository: GroupedRepository
+  /** Gives a further reader of the repository the files that this one has read and parsed. */
+  readonly reading: Pick<ReadOptions, 'parse' | 'readBytes'>
   /** The files as they were read. */
   readonly filesOf: (namespace: string) => OpenedNamespace
   /** The same for another of the deployments between which no evidence decides. */
@@ -144,15 +146,21 @@ export async function openPolicies(
       readView(opened, scopeOf(namespace, candidate), render(namespace, candidate)),
     )
   const filesOf = (namespace: string): OpenedNamespace => viewOf(namespace, 0)
-  const prepareWrite = async (edited: Edited): Promise<Record<'edits' | 'read', PolicyFiles>> => {
+  // The write itself compares the other files, once no other process can write them.
+  const prepareWrite = async (
+    edited: Edited,
+    compared: 'all' | 'edited',
+  ): Promise<Record<'edits' | 'read', PolicyFiles>> => {
     const edits = await checkEdits(opened, edited, filesOf)
     const read = textsOf([...views.values()], opened.decisions)
-    if (edits.size > 0) rejectChangedFiles(opened.repository.root, read, [...edits.keys()])
+    const texts = compared === 'all' ? read : new Map([...read].filter(([path]) => edits.has(path)))
+    if (edits.size > 0) rejectChangedFiles(opened.repository.root, texts, [...edits.keys()])
     await opened.rejectChanges(read)
     return { edits, read }
   }
   return {
     repository: opened.repository,
+    reading: { parse: opened.options.parse, readBytes: opened.options.readBytes },
     filesOf,
     ambiguityOf,
     candidateOf: (namespace, candidate) => viewOf(namespace, ambiguityOf(namespace) ? candidate : 0),
@@ -161,12 +169,13 @@ export async function openPolicies(
         () => false,
         (error: unknown) => (error instanceof Failure ? true : Promise.reject(error)),
       ),
-    rehearseWrite: async (edited) => void (await prepareWrite(edited)),
+    rehearseWrite: async (edited) => void (await prepareWrite(edited, 'all')),
     async write(edited) {
-      const { edits, read } = await prepareWrite(edited)
+      const { edits, read } = await prepareWrite(edited, 'edited')
       if (edits.size === 0) return
       writeEdits(given, { edits, read, root: opened.repository.root })
-      removeLeftovers([...read.keys()].map((path) => dirname(path)).filter(opened.boundary.contains))
+      const directories = new Set([...read.keys()].map((path) => dirname(path)))
+      removeLeftovers([...directories].filter(opened.boundary.contains))
     },
   }
 }

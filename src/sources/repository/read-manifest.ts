@@ -2,6 +2,8 @@
 
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
+import { memoize } from '#base/memoize'
 import { kindTable } from '#objects/manifests/kind-table'
 import { type ParsedText, parseManifestText } from '#objects/manifests/parse-text'
 import { platformKinds } from '#objects/manifests/platform-kinds'
@@ -14,6 +16,7 @@ import type { DecodedInput } from '../decode-text'
 import { sourceFinding } from '../findings'
 import type { Progress } from '../progress'
 import { type ReadOptions, readTreeFile } from '../read-text'
+import type { ReadBytes } from '../tree-reader'
 import type { Unit } from './find-units'
 import { isCheckedKind } from './follow-targets'
 
@@ -29,7 +32,16 @@ export const placeholder = /\{\{|\$\{|@[A-Z_]+@/
  * Reads the objects of one file.
  * Data files, templates and encrypted files are normal in a source tree, and are not findings.
  */
-export async function readManifest(path: string, { options, progress }: ManifestReader): Promise<Manifest> {
+export function readManifest(path: string, reader: ManifestReader): Promise<Manifest> {
+  const { readBytes } = reader.options
+  if (readBytes === undefined) return readAnew(path, reader)
+  return getOrAdd(knownManifests(readBytes), path, () => readAnew(path, reader))
+}
+
+/** A reader returns a file as it first found it. A write reads a tree with one reader for its policies, and then for its workloads. */
+const knownManifests = memoize((_readBytes: ReadBytes) => new Map<string, Promise<Manifest>>())
+
+async function readAnew(path: string, { options, progress }: ManifestReader): Promise<Manifest> {
   const unreadable = (reason: string, isNote = false): ParsedText => {
     const finding = sourceFinding('source.unreadable-file', {
       message: `the file is skipped: ${reason}`,
