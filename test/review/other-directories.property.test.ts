@@ -1,6 +1,7 @@
 /**
  * `policy allow`, `block` and `remove` expand only the plain lines of their ends, and parse only the policies that they judge.
- * They must do the same as in a copy whose other lines are not plain, and an independent evaluator must confirm each success.
+ * They must do the same as in a copy whose other lines are not plain, with and without manifests beside the policies.
+ * An independent evaluator must confirm each success, and compiling the whole directory anew must change no further file.
  */
 import {
   appendFileSync,
@@ -13,7 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { fuzzFactor, type Random, randomOf, seedOfRun } from '../random/random'
 import { allows, type Pod, parsePolicies } from '../support/plain-network-policy'
@@ -71,9 +72,28 @@ async function writeDirectory(random: Random): Promise<readonly Call[]> {
   }
   if (random.chance(0.3))
     for (const name of namespaces) append(`${name}/portolan-access.txt`, 'allow lab/web -> *:9100')
+  if (random.chance(0.5)) addManifests()
   await runWords(['policy', 'compile', compiled])
   addStrayFiles(random)
   return calls
+}
+
+/** Each workload declares a call to the next namespace, which only the needs of the whole cluster have. */
+function addManifests(): void {
+  for (const [at, namespace] of namespaces.entries())
+    for (const name of apps) {
+      const [metadata, labels] = [{ namespace, name }, { app: name }]
+      const env = [{ name: 'API_URL', value: `http://api.${namespaces.at(at - 1)}:8080` }]
+      const containers = [{ name, image: name, env, ports: ports.map((containerPort) => ({ containerPort })) }]
+      const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } }
+      const served = { selector: labels, ports: ports.map((port) => ({ name: `http-${port}`, port })) }
+      append(
+        `apps/${namespace}/${name}.yaml`,
+        JSON.stringify({ apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec }),
+        '---',
+        JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata, spec: served }),
+      )
+    }
 }
 
 /** A guarantee and a handwritten policy can be in the directory of any namespace. */
@@ -107,19 +127,31 @@ async function run(verb: string, call: Call, expandsAll: boolean) {
   return { ...result, files: new Map(files) }
 }
 
+async function listOutdatedFiles(root: string): Promise<readonly string[]> {
+  const { out } = await runWords(['policy', 'compile', root, '--check', '-o', 'json'])
+  return JSON.parse(out).outdated.map((path: string) => relative(root, path))
+}
+
 test('a command on one connection has the files and the verdict of the whole directory', async () => {
   const codes = new Set<number>()
   for (let seed = seedOfRun(); seed < seedOfRun() + 12 * fuzzFactor; seed++) {
     const random = randomOf(seed)
     const calls = await writeDirectory(random)
+    // The default denies lack the copy of a stray guarantee.
+    const outdated = await listOutdatedFiles(compiled)
     for (const verb of ['allow', 'block', 'remove', 'allow', 'block']) {
       const call = (random.chance(0.6) && random.pickFrom(calls)) || randomCall(random)
       const title = `seed ${seed}: ${verb} ${wordsOf(call).join(' ')}`
+      const expanded = await run(verb, call, true)
       const result = await run(verb, call, false)
-      expect(result, title).toEqual(await run(verb, call, true))
+      expect(result, title).toEqual(expanded)
       codes.add(result.code)
-      if (result.code !== 0 || verb === 'remove') continue
-      const policies = parsePolicies([...result.files].flatMap(([name, text]) => (name.endsWith('.yaml') ? text : [])))
+      if (result.code !== 0) continue
+      expect(outdated, title).toEqual(expect.arrayContaining([...(await listOutdatedFiles(directory))]))
+      if (verb === 'remove') continue
+      const policies = parsePolicies(
+        [...result.files].flatMap(([name, text]) => (name.endsWith('.yaml') && !name.startsWith('apps') ? text : [])),
+      )
       expect(allows(policies, call.client, call.server, call.port), title).toBe(verb === 'allow')
     }
   }

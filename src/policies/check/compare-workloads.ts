@@ -1,6 +1,5 @@
 /** Each access file has its own `workload` lines, so a changed label must reach all of them. */
 
-import { distinctValues } from '#base/distinct-values'
 import type { SelectedPods } from '#policies/access/access'
 import { endsMayOverlap } from '#policies/access/overlap'
 import type { Pattern } from '#policies/patterns/pattern'
@@ -21,7 +20,7 @@ export function conflictsOfWorkloads(files: CheckedFiles, namespaces: readonly s
     const { context, rows } = parseAccessOf(file)
     if (context.namespaces.size > 0 && !namespaces.some((name) => context.namespaces.has(name))) return []
     const allowed = rows.filter(({ row }) => row.verb !== 'deny').flatMap(({ row }) => workloadEndsOf(row))
-    return distinctValues(allowed.flatMap((end) => workloadsAt(context.workloads, end))).flatMap((line) => {
+    return [...new Set(allowed.flatMap((end) => workloadsAt(context.workloads, end)))].flatMap((line) => {
       const selectors = lackedSelectorsOf(files, line)
       if (selectors.length === 0) return []
       const lines = printWorkloadLines({ ...line, selectors, group: undefined, ports: undefined })

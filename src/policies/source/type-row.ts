@@ -7,6 +7,7 @@ import { accessOfPaths } from '#policies/handwritten/rule-paths'
 import type { Pattern } from '#policies/patterns/pattern'
 import type { StoredRow } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
+import { withAddedRow } from '#policies/store/decision-store'
 import type { Row } from '#policies/store/lines/row'
 import { printRow, printRowSet } from '#policies/store/lines/row'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
@@ -19,7 +20,6 @@ import { rewriteNamespace } from '#policies/write/rewrite-namespace'
 import { defineWords } from './define-words'
 import type { LinesReport } from './lines-report'
 import type { LinesSetting } from './lines-setting'
-import { withAddedLines } from './workload-rows'
 import type { NamespaceWrite } from './write-lines'
 import { convertedNamespaceOf } from './write-lines'
 
@@ -36,7 +36,7 @@ export function withRow(
   const text = printRow(row)
   const isSame = (stored: StoredRow): boolean =>
     stored.row.verb === row.verb && printRowSet(stored.row) === printRowSet(row)
-  const files = filesOfNamespaces(workspace, namespaces).map((file) => withAddedLines(file, [text]))
+  const files = filesOfNamespaces(workspace, namespaces).map((file) => withAddedRow(file, text))
   // The line is not in the user's file yet, so a mistake is that of the command.
   return defineWords(withStoredFiles(workspace, files), (stored) => isSame(stored) && printRowSet(row), setting)
 }

@@ -10,7 +10,7 @@ import { accessVerbs } from '#policies/access/access-line'
 import type { StatedGroup } from './decisions'
 import { decisionsFile } from './decisions'
 import { parseGroupLine, rowsOf } from './decisions-text'
-import { choiceOf, parseFormat, rejectUnreadableLine, splitAtFields, splitVerb } from './line-fields'
+import { choiceOf, parseFormat, parsingOnce, rejectUnreadableLine, splitAtFields, splitVerb } from './line-fields'
 import { linesOfRow } from './lines/expand-row'
 import { linesOfStated, statedPatternsOf } from './lines/expand-stated'
 import type { NamespaceLine } from './lines/namespace-line'
@@ -95,13 +95,13 @@ export function parseAccessOutline(text: string, path: string): AccessOutline {
     })
   const { present, older } = splitNamespaces(byVerb.get('namespace') ?? [], versions)
   const [platform] = parseHeads(byVerb.get('platform') ?? [], ({ rest, place }) =>
-    parsePlatformLine(rest.replace(/^\|/, ''), place),
+    parsePlatform(rest.replace(/^\|/, ''), place),
   )
   const context: LineContext = {
     platform: platform ?? unknownPlatform,
     namespaces: joinNamespaces(parseHeads(present, ({ rest, place }) => parseNamespaceLine(rest, place))),
     workloads: indexWorkloads(
-      parseHeads(byVerb.get('workload') ?? [], ({ rest, place }) => parseWorkloadLine(rest, place)),
+      parseHeads(byVerb.get('workload') ?? [], ({ rest, place }) => parseWorkload(rest, place)),
     ),
   }
   const groups = parseHeads(byVerb.get('group') ?? [], ({ rest, place }) => parseGroupLine(rest, place))
@@ -120,13 +120,22 @@ export function parseAccessOutline(text: string, path: string): AccessOutline {
   }
 }
 
-/** Throws for a connection that it cannot read. */
-export function expandOutline({ connections, ...outline }: AccessOutline): AccessFile {
+/** Each version of a file then has the same platform, for which its rules are compiled only once. */
+const parsePlatform = parsingOnce(parsePlatformLine)
+
+/** The files of all its peers repeat the line of a workload. */
+const parseWorkload = parsingOnce(parseWorkloadLine)
+
+/** Throws for a connection that it cannot read. `parsed` are its first rows, if the caller has them for the same context. */
+export function expandOutline(
+  { connections, ...outline }: AccessOutline,
+  parsed: readonly StoredRow[] = [],
+): AccessFile {
   const { context, namespaces } = outline
   const limit = limitCombinations()
-  const rows = connections.flatMap((statement) =>
-    isOlderLine(statement.text) ? [] : parseStoredRow(context, statement, limit),
-  )
+  for (const { row, place } of parsed) limit(combinationsOf(row), place)
+  const further = connections.filter(({ text }) => !isOlderLine(text)).slice(parsed.length)
+  const rows = [...parsed, ...further.map((statement) => parseStoredRow(context, statement, limit))]
   const olderRows = connections.flatMap((statement) => {
     if (!isOlderLine(statement.text)) return []
     const line = parseOlderLine(statement.text, statement.place)
@@ -249,7 +258,7 @@ function parseStoredRow(context: LineContext, statement: Statement, limit: Limit
   const { rest, place, comments } = statement
   const verb = accessVerbs.find((one) => one === statement.verb) ?? 'allow'
   const { row, remark: whole } = parseRow(verb, rest, place)
-  limit(row.clients.length * row.servers.length * (row.ports?.list.length ?? 1), place)
+  limit(combinationsOf(row), place)
   const [remark = '', seen] = whole.split(/\s*# seen: (.*)/s)
   const text = statement.text.slice(0, statement.text.length - whole.length).trim()
   const expand = once(() => {
@@ -276,6 +285,10 @@ export function expandRow(context: LineContext, row: Row, place: string): Pick<S
   choiceOf(row.fields, 'only', [...directions, 'both', 'none'], place)
   const patterns = statedPatternsOf(row, place)
   return { patterns, lines: patterns.flatMap((stated) => linesOfStated(context, stated, row.fields)) }
+}
+
+function combinationsOf({ clients, servers, ports }: Row): number {
+  return clients.length * servers.length * (ports?.list.length ?? 1)
 }
 
 type Limit = (combinations: number, place: string) => void

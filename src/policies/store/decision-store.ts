@@ -104,11 +104,12 @@ export function storedTextAt({ store }: StoredInput, path: string): string | und
   return isDecisionsFile(path) ? file?.text : file?.access
 }
 
-/** Returns the store with these files in place of those at their paths. */
+/** Returns the store with these files in place of those at their paths. A file with the same texts stays, with all that is computed from it. */
 export function withFiles(store: DecisionStore, files: readonly StoredFile[]): DecisionStore {
   const changed = files.flatMap((file) => {
     const entry = store.get(file.path)
-    return entry === undefined ? [] : [[file.path, { ...entry, file }] as const]
+    const isSame = entry?.file.text === file.text && entry?.file.access === file.access
+    return entry === undefined || isSame ? [] : [[file.path, { ...entry, file }] as const]
   })
   return changed.length === 0 ? store : new Map([...store, ...changed])
 }
@@ -123,10 +124,21 @@ export const parseDecisionsOf = memoize((file: StoredFile): DecisionsFile => {
 })
 
 export function parseAccessOf(file: StoredFile): AccessFile {
-  return expandOnce(outlineOf(file))
+  const outline = outlineOf(file)
+  return getOrAdd(expansions, outline, () => expandOutline(outline))
 }
 
-const expandOnce = memoize(expandOutline)
+const expansions = new WeakMap<AccessOutline, AccessFile>()
+
+/** Returns the file with an `allow`, `wait` or `deny` line at its end. That changes no other line, so those are not expanded again. */
+export function withAddedRow(file: StoredFile, row: string): StoredFile {
+  const { context, rows } = parseAccessOf(file)
+  const edited = { ...file, access: [file.access, row, ''].join(file.access?.includes('\r\n') ? '\r\n' : '\n') }
+  const outline = { ...outlineOf(edited), context }
+  knownOutlines.set(edited, outline)
+  expansions.set(outline, expandOutline(outline, rows))
+  return edited
+}
 
 export function outlineOf(file: StoredFile): AccessOutline {
   return getOrAdd(knownOutlines, file, () => parseAccessOutline(file.access ?? '', accessPathOf(file.path)))

@@ -1,6 +1,8 @@
 /** What the lines of both text files have in common: the verb, and the `KEY=VALUE` fields after the bar. */
 
+import { cacheRecent } from '#base/cache-recent'
 import { didYouMean } from '#base/closest-name'
+import { undefinedOnError } from '#base/failure'
 import { escapeControlCharacters } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
 
@@ -107,4 +109,10 @@ export function parseFormat(text: string, latest: number, place: string): number
   throw badRequest(
     `${place.replace(/:\d+$/, '')} has format ${digits}, and this release reads format ${latest}; upgrade Portolan`,
   )
+}
+
+/** Returns a parser that reads each valid text once. The place must appear only in its errors. */
+export function parsingOnce<Parsed>(parse: (text: string, place: string) => Parsed): typeof parse {
+  const known = cacheRecent(10_000, (text: string) => undefinedOnError(() => parse(text, '')))
+  return (text, place) => known(text) ?? parse(text, place)
 }

@@ -24,7 +24,7 @@ export type NamespaceLines = { readonly permits: readonly Permit[]; readonly not
 export function linesInNamespace(lines: readonly AccessLine[], namespace: string): NamespaceLines {
   const own = linesWithEndIn(lines, namespace)
   return {
-    permits: own.flatMap((line) => permitsOfLine(line).filter((permit) => namespaceOfPermit(permit) === namespace)),
+    permits: own.flatMap((line) => sharedPermitsOf(line).filter((permit) => namespaceOfPermit(permit) === namespace)),
     notes: own.filter(isNote),
   }
 }
@@ -38,6 +38,9 @@ const linesByNamespace = memoize((lines: readonly AccessLine[]): ReadonlyMap<str
   for (const line of lines) for (const namespace of namespacesOfLine(line)) addToGroup(found, namespace, line)
   return found
 })
+
+/** The versions of a file share most of their lines. Equal permits then share their keys and their rules too. */
+const sharedPermitsOf = memoize(permitsOfLine)
 
 export function permitsOfLine(line: AccessLine): readonly Permit[] {
   if (isNote(line)) return []
@@ -58,19 +61,21 @@ export function namespaceOfPermit(permit: Pick<Permit, 'client' | 'server' | 'di
 }
 
 /** Returns few lines that have exactly these permits. */
-export function linesOfPermits(permits: readonly Permit[]): readonly AccessLine[] {
-  return [...groupBy(permits, ({ facts }) => `${keyOfFacts(facts)} ${facts.seen}`).values()].flatMap((same) =>
+export const linesOfPermits = memoize((permits: readonly Permit[]): readonly AccessLine[] =>
+  [...groupBy(permits, ({ facts }) => `${keyOfFacts(facts)} ${facts.seen}`).values()].flatMap((same) =>
     joinAccess(same).map((set) => ({
       ...same[0].facts,
       ...set,
       direction: isBetweenPods(set) ? set.direction : undefined,
     })),
-  )
-}
+  ),
+)
 
 /** Returns the lines of some namespaces. A connection between two of them is one line. */
 export function joinLines(all: readonly NamespaceLines[]): readonly AccessLine[] {
-  return [...linesOfPermits(all.flatMap(({ permits }) => permits)), ...all.flatMap(({ notes }) => notes)]
+  const [first, second] = all
+  const permits = first !== undefined && second === undefined ? first.permits : all.flatMap((one) => one.permits)
+  return [...linesOfPermits(permits), ...all.flatMap(({ notes }) => notes)]
 }
 
 /** Equal for the permits of one decision that lead to the same rule. */

@@ -88,8 +88,8 @@ export const storeOf = memoize((workspace: Workspace): DecisionStore => joinStor
 
 /** Returns the workspace with these files in place of those at their paths. */
 export function withStoredFiles(workspace: Workspace, files: readonly StoredFile[]): Workspace {
-  if (files.length === 0) return workspace
   const edited = memoize((store: DecisionStore) => withFiles(store, files))
+  if ([...workspace.values()].every(({ store }) => edited(store) === store)) return workspace
   return new Map([...workspace].map(([name, input]) => [name, { ...input, store: edited(input.store) }]))
 }
 

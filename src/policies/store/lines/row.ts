@@ -14,7 +14,7 @@ import type { Pattern, PatternEnd, PatternPorts } from '#policies/patterns/patte
 import { isPods, printPorts } from '#policies/patterns/pattern'
 import { isClusterName, withoutQuotes, withPlainArrows, withServiceWord } from '#policies/patterns/typed-text'
 import { compareAccessPorts } from '#policies/rules/draft-access'
-import { parseFieldsOf, printWithFields, splitAtFields } from '#policies/store/line-fields'
+import { parseFieldsOf, parsingOnce, printWithFields, splitAtFields } from '#policies/store/line-fields'
 import type { EndWord } from './end-word'
 import { isPodsWord, parseEndWord, wordOfPattern } from './end-word'
 import type { WorkloadEnd } from './workload-line'
@@ -49,7 +49,7 @@ export function parseRow(
   place: string,
 ): { readonly row: Row; readonly remark: string } {
   const [head, rest] = splitAtFields(text)
-  const { values: fields, remark } = parseFieldsOf(rest, fieldKeys, place)
+  const { values: fields, remark } = parseRowFields(rest, place)
   const [ofClients = '', ofServers, further] = withPlainArrows(withoutQuotes(head)).split(' → ')
   if (ofServers === undefined || further !== undefined)
     throw badRequest(`${place}: expected one arrow, as in "${verb} shop/web -> shop/api:8080"`)
@@ -71,6 +71,10 @@ export function parseRow(
   return { row, remark }
 }
 
+/** The lines of one decision in bulk have the same fields, and a cluster has few ports. */
+const parseRowFields = parsingOnce((text, place) => parseFieldsOf(text, fieldKeys, place))
+const parseNumberedPorts = parsingOnce((text, place) => rowPortsOfPattern(parsePatternPorts(text, `${place}:`)))
+
 /** Some plugins ignore `endPort`, so the list of an imported rule must not become a range. */
 function parsePortsOfRow(text: string, fields: Row['fields'], place: string): RowPorts {
   const ports = parseRowPorts(text, fields.has('by') || fields.has('id'), place)
@@ -84,7 +88,7 @@ function parsePortsOfRow(text: string, fields: Row['fields'], place: string): Ro
 function parseRowPorts(text: string, mayHaveNames: boolean, place: string): RowPorts {
   const ofRule = mayHaveNames && /^[\w,-]*[a-z][\w,-]*(?:\/|$)|\/ICMP/i.test(text) ? parseRulePorts(text) : undefined
   if (ofRule !== undefined) return { text, list: ofRule, pattern: undefined }
-  return rowPortsOfPattern(parsePatternPorts(text, `${place}:`))
+  return parseNumberedPorts(text, place)
 }
 
 function parseRulePorts(text: string): readonly AccessPort[] | undefined {
