@@ -4,7 +4,7 @@ import { parentPort } from 'node:worker_threads'
 import { Failure } from '#base/failure'
 import { invariant } from '#base/invariant'
 import type { Context } from '#diagnosis/context/context'
-import { QueryError } from '#diagnosis/context/query-error'
+import { messageWithoutFlags, QueryError } from '#diagnosis/context/query-error'
 import { withNodeEvidence } from '#diagnosis/node/node-state'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { openSnapshot } from '#sources/snapshot-codec'
@@ -41,7 +41,11 @@ async function answer({ id, name, args, evidence }: Extract<ToWorker, { kind: 't
     })
   } catch (error) {
     if (!(error instanceof Failure)) reply({ id, error })
-    else reply({ id, failure: { code: error.code, message: error.message, isOfQuery: error instanceof QueryError } })
+    else
+      reply({
+        id,
+        failure: { code: error.code, message: messageWithoutFlags(error), isOfQuery: error instanceof QueryError },
+      })
   }
 }
 

@@ -29,6 +29,7 @@ export type ToWorker =
 
 export type FromWorker = { readonly id: number } & (
   | { readonly result: unknown }
+  /** The message is for a page or a client of the API, so it names no flags. */
   | { readonly failure: { readonly code: FailureCode; readonly message: string; readonly isOfQuery: boolean } }
   | { readonly error: unknown }
 )

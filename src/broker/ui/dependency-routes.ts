@@ -4,11 +4,10 @@ import type { FastifyReply } from 'fastify'
 import Type from 'typebox'
 import { Failure } from '#base/failure'
 import type { Context } from '#diagnosis/context/context'
-import { QueryError } from '#diagnosis/context/query-error'
+import { messageWithoutFlags, QueryError } from '#diagnosis/context/query-error'
 import { ipOfEndpoint } from '#diagnosis/node/failure-service'
 import { nodeStateOf } from '#diagnosis/node/node-state'
 import { failingEnds, type QuestionEvidence } from '#query/dependency/answer-question'
-import { replaceFlagsWithFieldNames } from '#query/map/describe-path'
 import { investigate } from '#sources/investigate'
 import { AllowRuleRecord, ExplainRecord, Question } from '#wire/dependency-record'
 import { timeParameter } from '#wire/flow-query'
@@ -126,6 +125,6 @@ export async function withFieldNames<Body>(respond: () => Promise<Body>): Promis
     if (!(error instanceof QueryError)) throw error
     // Also answer "not found" for a target that may be among the objects that could not be read.
     const code = error.code === 'usage.bad-argument' ? error.code : 'usage.not-found'
-    throw new Failure(code, replaceFlagsWithFieldNames(error.message))
+    throw new Failure(code, messageWithoutFlags(error))
   }
 }

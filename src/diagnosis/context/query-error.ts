@@ -1,5 +1,5 @@
 /** The error that a query throws when it cannot answer the request. */
-import { Failure, type FailureCode } from '#base/failure'
+import { errorMessageOf, Failure, type FailureCode } from '#base/failure'
 
 /** The CLI maps `code` to an exit status. A verdict, including unknown, is returned and never thrown. */
 export class QueryError extends Failure {
@@ -28,6 +28,18 @@ export function refuseFlag(flag: string, problem: string, advice?: Advice): Flag
 
 export function refuseWithAdvice(problem: string, { withFlags, withoutFlags }: Advice): FlagError {
   return new FlagError(`${problem}; ${withFlags}`, `${problem}; ${withoutFlags}`)
+}
+
+/** The argument that has one end of a connection. The browser has the fields Source and Target in its place. */
+export type EndArgument = { readonly flag: string; readonly isTarget: boolean }
+
+/** `rest` follows the name of the argument or the field, so it starts with a space or a colon. */
+export function refuseEnd({ flag, isTarget }: EndArgument, rest: string, code?: FailureCode): FlagError {
+  return new FlagError(`${flag}${rest}`, `${isTarget ? 'Target' : 'Source'}${rest}`, code)
+}
+
+export function messageWithoutFlags(error: unknown): string {
+  return error instanceof FlagError ? error.withoutFlags : errorMessageOf(error)
 }
 
 /** The next step, for the command line and for the browser. */

@@ -2,7 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
-import { FlagError } from '#diagnosis/context/query-error'
+import { messageWithoutFlags } from '#diagnosis/context/query-error'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Pattern } from '#policies/patterns/pattern'
 import type { Choices } from '#policies/plans/choose-items'
@@ -132,11 +132,10 @@ function proveRound(
   const proof = proveBatch(decisions, guardUnseenLines(givenLines, earlier.review, prove))
   if (proof.kind === 'refused') {
     const { decision, error } = proof
-    const message = error instanceof FlagError ? error.withoutFlags : error.message
     return {
       round,
       index: decisions.indexOf(decision),
-      message,
+      message: messageWithoutFlags(error),
       ...(error instanceof WiderPatternError && { wider: error.wider }),
     }
   }

@@ -29,6 +29,12 @@ type Cause = PathRecord['causes'][number]
 const placeholderNote =
   'The input has workloads without running pods. Their pod names, IP addresses and nodes in this path are placeholders.'
 
+/** The reasons whose sentence names a flag for something that the form has a field for, by their code. */
+const pageSentences: Readonly<Record<string, string>> = {
+  'cilium.kube-proxy':
+    'kube-proxy translates the address of this Service, because Cilium does not replace it. Choose iptables or nftables under Datapath',
+}
+
 export function describePath(
   detected: Context,
   manifests: readonly RawObject[],
@@ -76,7 +82,7 @@ export function describePath(
     legs: legs.map((leg) => ({
       name: leg.name,
       verdict: leg.verdict.kind,
-      steps: leg.steps.map((step) => stepOf(manifests, step)),
+      steps: leg.steps.map((step) => stepOf(manifests, step, leg.verdict.because)),
     })),
   }
 }
@@ -117,34 +123,33 @@ export function describeTrace(context: Context, request: PathRequest): PathRecor
   }
 }
 
-/** Rewrites the command line's option and argument names as the names of the form's fields. */
-export const replaceFlagsWithFieldNames = (text: string): string =>
-  text
-    .replace(' (see --datapath)', '. Choose another one under Datapath')
-    .replaceAll('--datapath', 'the datapath')
-    .replace(/^(SOURCE|TARGET|--to)\b/, (word) => (word === 'SOURCE' ? 'Source' : 'Target'))
-
 const percent = (share: number): string => `${Number((share * 100).toFixed(1))}%`
 
 function notesOf({ assumptions, gaps }: Coverage): string[] {
   return [
-    ...assumptions.map((text) => `Assumed: ${replaceFlagsWithFieldNames(text)}`),
+    ...assumptions.map((text) => `Assumed: ${text}`),
     ...gaps.map(({ message, hint }) => `Not covered: ${message}; ${hint}`),
   ]
 }
 
-function causeOf(manifests: readonly RawObject[], reason: Reason): Cause {
-  const rule = reason.rule === undefined ? [] : [{ title: 'Rule', text: reason.rule }]
-  return { text: replaceFlagsWithFieldNames(reason.sentence), evidence: [...rule, ...excerptOf(manifests, reason)] }
+function sentenceOf({ code, sentence }: Reason): string {
+  return pageSentences[code] ?? sentence
 }
 
-function stepOf(manifests: readonly RawObject[], step: PathStep): Step {
+function causeOf(manifests: readonly RawObject[], reason: Reason): Cause {
+  const rule = reason.rule === undefined ? [] : [{ title: 'Rule', text: reason.rule }]
+  return { text: sentenceOf(reason), evidence: [...rule, ...excerptOf(manifests, reason)] }
+}
+
+/** The step at which a path ends repeats the reason for its verdict. */
+function stepOf(manifests: readonly RawObject[], step: PathStep, reasons: readonly Reason[]): Step {
   const { at, packet, lookups = [], changes = [], hops = [] } = step
+  const repeated = reasons.find(({ sentence }) => sentence === step.because)
   return {
     node: at.node ?? '',
     place: [at.hook, at.device, at.program].filter(Boolean).join(' · '),
     action: step.did,
-    reason: step.because,
+    reason: repeated === undefined ? step.because : sentenceOf(repeated),
     packet: `${packet.source} → ${packet.destination}`,
     evidence: [
       ...changes.map(({ field, before, after }) => ({ title: `Changed ${field}`, text: `${before} → ${after}` })),

@@ -4,7 +4,7 @@ import { explainBadIp, type Family, familyOf, type Ip, parseEndpoint, printEndpo
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { lookUpOrReportGap } from '#diagnosis/context/coverage/object-gaps'
-import { badRequest } from '#diagnosis/context/query-error'
+import { badRequest, type EndArgument, FlagError, refuseEnd } from '#diagnosis/context/query-error'
 import { parseTarget } from '#diagnosis/context/targets/resolve-target'
 import {
   isInternet,
@@ -32,6 +32,9 @@ export type PacketRequest = {
   readonly state?: ConnectionState | undefined
   readonly mark?: number | undefined
 }
+
+const targetArgument: EndArgument = { flag: '--to', isTarget: true }
+const sourceArgument: EndArgument = { flag: '--source', isTarget: false }
 
 type Resolved = PacketRequest & { readonly proto: Lowercase<PathProtocol> }
 
@@ -69,7 +72,7 @@ function addressOf(context: Context, target: string, { flag, proto, family }: Ro
     const { service } = end
     const address = service.clusterIPs.find((ip) => !isHeadless(service) && familyOf(ip) === family)
     if (address === undefined)
-      throw badRequest(`--to ${target}: the Service ${whyNoAddress(service, family)}; specify IP:PORT`)
+      throw refuseEnd(targetArgument, ` ${target}: the Service ${whyNoAddress(service, family)}; specify IP:PORT`)
     return proto.startsWith('icmp')
       ? address
       : printEndpoint(address, portOf(service, { to: target, port, protocol: proto }))
@@ -82,16 +85,17 @@ function addressOf(context: Context, target: string, { flag, proto, family }: Ro
     const number = /^\d+$/.test(port)
       ? Number(port)
       : named.find((one) => one.name === port && one.protocol.toLowerCase() === proto)?.port
-    if (number === undefined) throw badRequest(`${flag} ${target}: ${end.name} has no ${proto} port named "${port}"`)
+    if (number === undefined)
+      throw refuseEnd({ flag, isTarget }, ` ${target}: ${end.name} has no ${proto} port named "${port}"`)
     return printEndpoint(printIp(ip), number)
   }
-  throw badRequest(`${flag} ${target}: ${end.name} has no ${family} address`)
+  throw refuseEnd({ flag, isTarget }, ` ${target}: ${end.name} has no ${family} address`)
 }
 
 function packetOf(options: Resolved): Packet {
   const { to } = options
-  const destination = parsePlace('--to', to)
-  const source = options.source === undefined ? undefined : parsePlace('--source', options.source)
+  const destination = parsePlace(targetArgument, to)
+  const source = options.source === undefined ? undefined : parsePlace(sourceArgument, options.source)
   const isIcmp = options.proto === 'icmp' || options.proto === 'icmpv6'
   checkPorts(options, destination, source)
   if (source !== undefined && source.ip.family !== destination.ip.family) {
@@ -120,8 +124,9 @@ type Place = { readonly ip: Ip; readonly port?: number }
 function checkPorts({ proto, to, source: from }: Resolved, destination: Place, source: Place | undefined): void {
   const isIcmp = proto === 'icmp' || proto === 'icmpv6'
   if (!isIcmp && destination.port === undefined) {
-    throw badRequest(
+    throw new FlagError(
       `--to ${to} has no port; use ${printEndpoint(printIp(destination.ip), 80)}, or --proto icmp for a ping`,
+      `Target ${to} has no port; enter one under Port`,
     )
   }
   if (isIcmp && destination.port !== undefined) {
@@ -132,14 +137,14 @@ function checkPorts({ proto, to, source: from }: Resolved, destination: Place, s
   }
 }
 
-function parsePlace(flag: string, text: string): Place {
+function parsePlace(argument: EndArgument, text: string): Place {
   const parsed = parseEndpoint(text)
   if (parsed !== undefined) return parsed
   const address = /^\[([^\]]*)\]/.exec(text)?.[1] ?? (text.split(':').length === 2 ? (text.split(':')[0] ?? '') : text)
   const port = /^(?:\[[^\]]*\]|[^:]*):(.*)$/.exec(text)?.[1]
   const isPortBad = port !== undefined && !(/^\d+$/.test(port) && Number(port) <= 65535) && !text.includes('::')
   const why = isPortBad ? `"${port}" is not a port from 0 to 65535` : explainBadIp(address)
-  throw badRequest(`${flag} ${text}: ${why}; write IP:PORT, or [IP]:PORT for IPv6`)
+  throw refuseEnd(argument, ` ${text}: ${why}; write IP:PORT, or [IP]:PORT for IPv6`)
 }
 
 function whyNoAddress(service: Service, family: Family): string {
@@ -156,10 +161,11 @@ function portOf(service: Service, { to, port, protocol }: QueryInput): number {
   const [first, second] = fitting
   if (first !== undefined && second === undefined) return first.port
   const all = joinWithLimit((fitting.length === 0 ? service.ports : fitting).map(printPort))
-  throw badRequest(
+  throw refuseEnd(
+    targetArgument,
     fitting.length === 0
-      ? `--to ${to}: the Service has no such port over ${protocol}; it has ${all}`
-      : `--to ${to} is ambiguous: the Service has ${all}; add :PORT`,
+      ? ` ${to}: the Service has no such port over ${protocol}; it has ${all}`
+      : ` ${to} is ambiguous: the Service has ${all}; add :PORT`,
   )
 }
 

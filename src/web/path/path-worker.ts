@@ -1,6 +1,6 @@
 /** The web worker that parses dropped files and follows a packet through them. */
 import { decodeBytes } from '#base/decode-bytes'
-import { errorMessageOf } from '#base/failure'
+import { messageWithoutFlags } from '#diagnosis/context/query-error'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { parseManifestText } from '#objects/manifests/parse-text'
 import { parseInputs } from '#query/analyze'
@@ -30,6 +30,6 @@ async function run({ files, request }: LocalRequest): Promise<LocalResult> {
     const objects = manifests.flatMap(({ name, text }) => parseManifestText(text, name).value)
     return { targets, path: describePath(context, objects, request) }
   } catch (error) {
-    return { targets, error: errorMessageOf(error) }
+    return { targets, error: messageWithoutFlags(error) }
   }
 }

@@ -14,7 +14,7 @@ import { findPodCreator } from '#objects/model/pod-creator'
 import { type Service, serviceAddresses } from '#objects/model/service'
 import type { Context } from '../context'
 import { isNodeLocalDns } from '../environment/engine-settings'
-import { QueryError } from '../query-error'
+import { FlagError, messageWithoutFlags, QueryError } from '../query-error'
 import { splitPort } from '../targets/target-syntax'
 
 export const podKinds = ['Pod', 'Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet', 'Job', 'CronJob']
@@ -138,7 +138,8 @@ export function lookUpOrReportGap<T>({ gaps, namespace }: Context, targets: read
     if (!(error instanceof QueryError) || error.code !== 'usage.not-found') throw error
     const gap = gaps.find((one) => targets.some((target) => canHideTarget(one, target, namespace)))
     if (gap === undefined) throw error
-    throw new QueryError('cluster.unread', `the result is unknown because ${gap.message}: ${error.message}`)
+    const reason = `the result is unknown because ${gap.message}`
+    throw new FlagError(`${reason}: ${error.message}`, `${reason}: ${messageWithoutFlags(error)}`, 'cluster.unread')
   }
 }
 

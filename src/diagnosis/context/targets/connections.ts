@@ -12,7 +12,7 @@ import { type EndpointSlice, serviceNameLabel } from '#objects/model/endpoint-sl
 import { keyOf } from '#objects/model/meta'
 import { isServedByNodeProxy, nodeProxyAdvice } from '#objects/model/node-proxy'
 import { isHeadless, type Service } from '#objects/model/service'
-import { badRequest, QueryError } from '../query-error'
+import { badRequest, QueryError, refuseEnd } from '../query-error'
 import type { NamedEndpoint, PolicyTarget } from './resolve-target'
 
 /** One connection. Its port is the target's port after DNAT. */
@@ -140,8 +140,9 @@ function portNamed({ name, endpoint }: NamedEndpoint, wanted: string, protocol: 
 function throughService({ cluster, slices }: Input, service: Service, request: RouteRequest): Reached {
   const key = keyOf(service.meta)
   if (service.type === 'ExternalName') {
-    throw badRequest(
-      `--to ${key}: the Service is an alias for ${service.externalName ?? 'another host'}; specify an IP address`,
+    throw refuseEnd(
+      { flag: '--to', isTarget: true },
+      ` ${key}: the Service is an alias for ${service.externalName ?? 'another host'}; specify an IP address`,
     )
   }
   if (isServedByNodeProxy(cluster, service)) {

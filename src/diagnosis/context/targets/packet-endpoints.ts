@@ -10,7 +10,7 @@ import type { IcmpInnerPacket, PathEndpoint, PathProtocol, PathQuery } from '#ob
 import { namedPorts, type Pod } from '#objects/model/pod'
 import { isHeadless, type Service } from '#objects/model/service'
 import { ipv4EgressInterfaceOf } from '../platform/unfiltered-traffic'
-import { badRequest, QueryError } from '../query-error'
+import { badRequest, FlagError, QueryError, refuseEnd, refuseWithAdvice } from '../query-error'
 import { parseTarget } from './resolve-target'
 import { internetAddresses, isInternet, splitPort } from './target-syntax'
 
@@ -103,14 +103,18 @@ type EndSetting = {
 }
 
 function endOf(cluster: Cluster, text: string, { words, isTarget, notes, home }: EndSetting): Named {
-  const flag = isTarget ? 'TARGET' : 'SOURCE'
+  const argument = { flag: isTarget ? 'TARGET' : 'SOURCE', isTarget }
   if (isInternet(text)) return internet(isTarget)
   const endpoint = isTarget ? undefined : parseEndpoint(text)
-  if (endpoint?.port !== undefined) throw badRequest(`SOURCE ${text} has a port; name it with --sport ${endpoint.port}`)
+  if (endpoint?.port !== undefined)
+    throw new FlagError(
+      `SOURCE ${text} has a port; name it with --sport ${endpoint.port}`,
+      `Source ${text} has a port; remove it`,
+    )
   const ip = parseIp(text)
   if (ip !== undefined) return ipOwnerOf(cluster, ip)
-  if (/^[\d.]+$/.test(text) || text.includes(':')) throw badRequest(`${flag}: ${explainEnd(text, isTarget)}`)
-  const setting = { cluster, semantics: 'k8s', namespace: words.namespace, flag, isTarget } as const
+  if (/^[\d.]+$/.test(text) || text.includes(':')) throw refuseEnd(argument, `: ${explainEnd(text, isTarget)}`)
+  const setting = { cluster, semantics: 'k8s', namespace: words.namespace, ...argument } as const
   const end = parseTarget(text, { ...setting, ...(home !== undefined && { home }) })
   if (end.kind === 'service') return serviceEnd(end.service)
   const [first, ...others] = end.endpoints
@@ -121,7 +125,7 @@ function endOf(cluster: Cluster, text: string, { words, isTarget, notes, home }:
     const name = member.node.meta.name
     return { name: `node ${name}`, ips: ipsOf(nodeIps(member.node)), node: name, isByName: true }
   }
-  throw badRequest(`${flag} ${text} is not a pod, workload, Service, node or address`)
+  throw refuseEnd(argument, ` ${text} is not a pod, workload, Service, node or address`)
 }
 
 /** Explains why an argument with a colon, or with only digits, is not a valid endpoint. */
@@ -225,7 +229,10 @@ type QueryInput = { readonly port: number; readonly code?: number }
 function portOf(target: Named, words: PathArguments, behind: string | undefined): QueryInput {
   const { protocol, port: flag } = words
   if (behind !== undefined && flag !== undefined && behind !== flag) {
-    throw badRequest(`TARGET names port ${behind} and --port ${flag}; remove one of them`)
+    throw new FlagError(
+      `TARGET names port ${behind} and --port ${flag}; remove one of them`,
+      `Target has port ${behind}, and Port is ${flag}; remove one of them`,
+    )
   }
   const text = behind ?? flag
   if (protocol === 'ICMP' || protocol === 'ICMPv6') return icmpType(text, protocol)
@@ -234,10 +241,17 @@ function portOf(target: Named, words: PathArguments, behind: string | undefined)
     if (Number(text) >= 1 && Number(text) <= 65535) return { port: Number(text) }
     throw badRequest(`"${text}" is not a port from 1 to 65535`)
   }
-  if (text === '') throw badRequest(`TARGET ${words.target} ends in a colon; add the port, or remove the colon`)
+  if (text === '')
+    throw refuseEnd(
+      { flag: 'TARGET', isTarget: true },
+      ` ${words.target} ends in a colon; add the port, or remove the colon`,
+    )
   const [, number, proto] = /^([^/]+)\/(tcp|udp|sctp)$/i.exec(text) ?? []
   if (proto !== undefined)
-    throw badRequest(`port ${text} includes a protocol; write ${number}, and --proto ${proto.toLowerCase()}`)
+    throw refuseWithAdvice(`port ${text} includes a protocol`, {
+      withFlags: `write ${number}, and --proto ${proto.toLowerCase()}`,
+      withoutFlags: `write ${number}, and choose ${proto.toUpperCase()} under Protocol`,
+    })
   const named = namedPortsOf(target).find((one) => one.name === text && one.protocol === protocol)
   if (named !== undefined) return { port: named.port }
   const known = namedPortsOf(target).filter(({ name }) => name !== '')
@@ -268,9 +282,12 @@ function onlyPort({ name, service }: Named, { protocol, target }: PathArguments)
   const [first, second] = (service?.ports ?? []).filter((one) => one.protocol === protocol)
   if (first !== undefined && second === undefined) return first.port
   const ports = (service?.ports ?? []).map(({ port, protocol: own }) => `${port}/${own}`)
-  throw badRequest(
-    ports.length === 0
-      ? `a port is required; write TARGET:PORT, or --proto icmp for a ping${hintBrackets(target)}`
-      : `${name} has ${joinWithLimit(ports)}; choose one with TARGET:PORT`,
-  )
+  if (ports.length > 0) {
+    const advice = { withFlags: 'choose one with TARGET:PORT', withoutFlags: 'enter one under Port' }
+    throw refuseWithAdvice(`${name} has ${joinWithLimit(ports)}`, advice)
+  }
+  throw refuseWithAdvice('a port is required', {
+    withFlags: `write TARGET:PORT, or --proto icmp for a ping${hintBrackets(target)}`,
+    withoutFlags: `enter one under Port${hintBrackets(target)}`,
+  })
 }

@@ -20,7 +20,7 @@ import { matchesSelector } from '#objects/model/selector'
 import { type Service, serviceAddresses } from '#objects/model/service'
 import { workloadKey } from '#objects/model/workload'
 import { type PolicyEngine, policyEngines } from '../environment/policy-engines'
-import { badRequest, QueryError } from '../query-error'
+import { badRequest, type FlagError, refuseEnd } from '../query-error'
 import { internetAddresses, isInternet, withSlashes } from './target-syntax'
 
 /** `family` is set when the endpoint was given as an address. */
@@ -61,7 +61,7 @@ export function parseTarget(given: string, setting: TargetOptions): PolicyTarget
   const text = withSlashes(given)
   const parts = text.split('/')
   if (parts.some((part) => part === '') || parts.length > 3) {
-    throw badRequest(`${setting.flag} ${text === '' ? 'is empty; write one' : `${text} is not one`} of ${forms}`)
+    throw refuseEnd(setting, ` ${text === '' ? 'is empty; write one' : `${text} is not one`} of ${forms}`)
   }
   const [first = '', second = '', third = ''] = parts
   if (parts.length === 1) return parseWord(text, setting)
@@ -97,11 +97,11 @@ function parseWord(text: string, setting: TargetOptions): PolicyTarget {
   const looksLikeIp = /^[\d.]+$|:/.test(text)
   const ip = canonicalIp(text)
   if (ip !== undefined) return addressEnd(setting, ip)
-  if (looksLikeIp) throw badRequest(`${setting.flag}: ${explainBadIp(text)}`)
+  if (looksLikeIp) throw refuseEnd(setting, `: ${explainBadIp(text)}`)
   if (isInternet(text) && !(isEntity(text) && policyEngines[setting.semantics].hasEntities)) return internetEnd(setting)
   if (!isEntity(text)) return podEnd(setting, `${namespaceFor(setting, text)}/${text}`)
   if (policyEngines[setting.semantics].hasEntities) return single(text, { kind: 'entity', name: text })
-  throw badRequest(`${setting.flag} ${text} is a Cilium entity; add --semantics cilium, or name ${forms}`)
+  throw refuseEnd(setting, ` ${text} is a Cilium entity; add --semantics cilium, or name ${forms}`)
 }
 
 function single(name: string, endpoint: Endpoint): PolicyTarget {
@@ -116,7 +116,7 @@ function byAddress(name: string, endpoint: Endpoint, ip: Ip): PolicyTarget {
 
 /** An address that belongs to an object in the input resolves to that object. */
 function addressEnd(setting: TargetOptions, text: string): PolicyTarget {
-  const { cluster, flag, isTarget } = setting
+  const { cluster, isTarget } = setting
   const ip = parseIp(text)
   if (ip === undefined) throw badRequest(explainBadIp(text))
   const node = [...cluster.nodes.values()].find((one) => nodeIps(one).includes(text))
@@ -131,18 +131,27 @@ function addressEnd(setting: TargetOptions, text: string): PolicyTarget {
   if (service === undefined) return single(text, { kind: 'address', ip })
   const end = serviceEnd(setting, `${service.meta.namespace}/${service.meta.name}`)
   if (!isTarget)
-    throw badRequest(`${flag} ${text} is the address of ${end.name}, which cannot be a source; specify one of its pods`)
+    throw refuseEnd(
+      setting,
+      ` ${text} is the address of ${end.name}, which cannot be a source; specify one of its pods`,
+    )
   return { ...end, family: ip.family, note: `${text} is an address of ${end.name}` }
 }
 
-function nodeEnd({ cluster, flag }: TargetOptions, name: string): PolicyTarget {
+function nodeEnd(setting: TargetOptions, name: string): PolicyTarget {
+  const { cluster } = setting
   const node = cluster.nodes.get(name)
   if (node !== undefined) return single(`node/${name}`, { kind: 'node', node })
-  throw notFound(`${flag} node/${name}: no Node has that name`, [...cluster.nodes.keys()], { noun: 'Node', name })
+  throw notFound(setting, ` node/${name}: no Node has that name`, [...cluster.nodes.keys()], { noun: 'Node', name })
 }
 
 /** Suggests the closest name, or else lists some. `others` are further names that the user could mean. */
-function notFound(sentence: string, names: readonly string[], { noun, name, others = [] }: Missing): QueryError {
+function notFound(
+  setting: TargetOptions,
+  problem: string,
+  names: readonly string[],
+  { noun, name, others = [] }: Missing,
+): FlagError {
   const verb = names.length === 1 ? 'there is' : 'there are'
   const known =
     names.length === 0 ? `the input has no ${noun}` : `${verb} ${joinWithLimit(names.toSorted(compareText), maxNames)}`
@@ -150,10 +159,8 @@ function notFound(sentence: string, names: readonly string[], { noun, name, othe
     (other) => other !== name && other.endsWith(name.slice(name.indexOf('/'))),
   )
   const hint = elsewhere.length > 0 ? `; did you mean ${elsewhere.slice(0, 3).join(' or ')}?` : `: ${known}`
-  return new QueryError(
-    'usage.not-found',
-    `${sentence}${didYouMean(name, [...names, ...others]) ?? podNameHint(name, others) ?? hint}`,
-  )
+  const suggestion = didYouMean(name, [...names, ...others]) ?? podNameHint(name, others) ?? hint
+  return refuseEnd(setting, `${problem}${suggestion}`, 'usage.not-found')
 }
 
 type Missing = { readonly noun: string; readonly name: string; readonly others?: readonly string[] }
@@ -174,7 +181,7 @@ function nameOf({ meta }: Pod): string {
 }
 
 function podEnd(setting: TargetOptions, key: string): PolicyTarget {
-  const { cluster, flag, isTarget } = setting
+  const { cluster, isTarget } = setting
   const pod = cluster.pods.get(key)
   const [namespace = '', name = ''] = key.split('/')
   if (pod === undefined) {
@@ -191,17 +198,23 @@ function podEnd(setting: TargetOptions, key: string): PolicyTarget {
     if (workload !== undefined) {
       const words = [workload, second].flatMap((one) => (one === undefined ? [] : [one.kind.toLowerCase()]))
       const ways = words.map((word) => `${namespace}/${word}/${name}`)
-      throw badRequest(
-        `${flag} ${key} is not a pod, and is ambiguous; write ${joinWithLimit(ways).replace(' and ', ' or ')}`,
+      throw refuseEnd(
+        setting,
+        ` ${key} is not a pod, and is ambiguous; write ${joinWithLimit(ways).replace(' and ', ' or ')}`,
       )
     }
-    if (isService) throw badRequest(`${flag} ${key} is a Service, which cannot be a source; specify one of its pods`)
+    if (isService) throw refuseEnd(setting, ` ${key} is a Service, which cannot be a source; specify one of its pods`)
     const near = [...cluster.pods.keys()].filter((other) => other.startsWith(`${namespace}/`))
     const others = [...workloadsOf(cluster).map(keyOf), ...(isTarget ? cluster.services.keys() : [])]
-    const sentence = `${flag} ${key}: no pod or workload has that name${otherMeaning(cluster, name)}`
-    throw notFound(sentence, near.length > 0 ? near : [...cluster.pods.keys()], { noun: 'Pod', name: key, others })
+    const problem = ` ${key}: no pod or workload has that name${otherMeaning(cluster, name)}`
+    throw notFound(setting, problem, near.length > 0 ? near : [...cluster.pods.keys()], {
+      noun: 'Pod',
+      name: key,
+      others,
+    })
   }
-  if (isTerminated(pod)) throw badRequest(`${flag} ${key}: the pod has terminated (${pod.phase}) and has no IP address`)
+  if (isTerminated(pod))
+    throw refuseEnd(setting, ` ${key}: the pod has terminated (${pod.phase}) and has no IP address`)
   return single(key, { kind: 'pod', pod })
 }
 
@@ -224,20 +237,23 @@ function endOfKind(setting: TargetOptions, { namespace, kind: word, name }: Name
   if (kind === 'Service') {
     const end = serviceEnd(setting, `${namespace}/${name}`)
     if (setting.isTarget) return end
-    throw badRequest(
-      `${setting.flag} ${namespace}/${word}/${name} is a Service, which cannot be a source; specify one of its pods`,
+    throw refuseEnd(
+      setting,
+      ` ${namespace}/${word}/${name} is a Service, which cannot be a source; specify one of its pods`,
     )
   }
   return workloadEnd(setting, { namespace, kind: kind ?? word, name })
 }
 
-function serviceEnd({ cluster, flag }: TargetOptions, key: string): Extract<PolicyTarget, { kind: 'service' }> {
+function serviceEnd(setting: TargetOptions, key: string): Extract<PolicyTarget, { kind: 'service' }> {
+  const { cluster } = setting
   const service = cluster.services.get(key)
   if (service !== undefined) return { kind: 'service', name: `Service ${key}`, service }
-  throw notFound(`${flag}: no Service is named ${key}`, [...cluster.services.keys()], { noun: 'Service', name: key })
+  throw notFound(setting, `: no Service is named ${key}`, [...cluster.services.keys()], { noun: 'Service', name: key })
 }
 
-function workloadEnd({ cluster, flag }: TargetOptions, { namespace, kind, name }: Named): PolicyTarget {
+function workloadEnd(setting: TargetOptions, { namespace, kind, name }: Named): PolicyTarget {
+  const { cluster } = setting
   const pods = [...cluster.pods.values()].filter(
     (pod) =>
       pod.meta.namespace === namespace && !isTerminated(pod) && belongsTo(cluster, pod, { namespace, kind, name }),
@@ -252,10 +268,10 @@ function workloadEnd({ cluster, flag }: TargetOptions, { namespace, kind, name }
   const shown = `${kind} ${namespace}/${name}`
   if (first !== undefined) return { kind: 'parties', name: shown, workload: name, endpoints: [first, ...rest] }
   if (cluster.workloads.has(workloadKey(kind, { namespace, name }))) {
-    throw new QueryError('usage.not-found', `${flag}: ${shown} has no pods, in the input or implied`)
+    throw refuseEnd(setting, `: ${shown} has no pods, in the input or implied`, 'usage.not-found')
   }
   const known = workloadsOf(cluster).map((one) => `${one.namespace}/${one.kind.toLowerCase()}/${one.name}`)
-  throw notFound(`${flag}: there is no ${shown}`, known, {
+  throw notFound(setting, `: there is no ${shown}`, known, {
     noun: 'workload',
     name: `${namespace}/${kind.toLowerCase()}/${name}`,
   })
