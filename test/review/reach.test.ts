@@ -73,6 +73,20 @@ test('a workload alone gets its ingress and its egress, with the peers that are 
   })
 })
 
+test('a workload alone also gets the peers of its rules that have no pod yet', async () => {
+  const reports = '{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: reports}}}'
+  const objects =
+    manifests + policy('shop', 'reports', `${pods('db')}, ingress: [{from: [${reports}], ports: [{port: 5432}]}]`)
+  const { code, out } = await run(objects, 'shop/db')
+  expect(code).toBe(0)
+  expect(out).toMatch(
+    /^shop\/api +TCP 5432\n.*no pod in the input.*^reports\/\* .*5432 .*NetworkPolicy shop\/reports$/ms,
+  )
+  const { absentPeers } = await reachIn(objects, 'shop/db')
+  expect(absentPeers.ingress.map(({ peer }) => peer)).toEqual(['*/role=backup', 'reports/*'])
+  expect(absentPeers.egress).toEqual([])
+})
+
 test('a workload without any peer has status 1, and a misspelled one has status 2', async () => {
   const alone = manifests + app('shop/alone')
   expect(await run(alone, 'shop/alone')).toMatchObject({ code: 1, out: expect.stringMatching(/nothing.*nothing/s) })

@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { joinWithLimit, pluralize } from '#base/text'
+import type { AbsentPeer } from '#policies/reach/find-absent-peers'
 import { doubtWords, unknownCauseWords } from '#policies/words/doubt-words'
 import { type Block, field } from '#policies/words/layout'
 import { counted, firstLines } from '#policies/words/phrases'
@@ -48,12 +49,17 @@ export function layOutReach(result: ReachResult, isWide: boolean): readonly Bloc
 }
 
 /** Lays out the two lists of a workload: who can call it, and what it can call. */
-export function layOutWorkloadReach({ workload, ingress, egress }: WorkloadReach, isWide: boolean): readonly Block[] {
+export function layOutWorkloadReach(
+  { workload, ingress, egress, absentPeers }: WorkloadReach,
+  isWide: boolean,
+): readonly Block[] {
   return [
     { kind: 'heading', text: `Ingress: who can call ${workload}` },
     ...layOutPeers(ingress, 'CLIENT', isWide),
+    ...layOutAbsentPeers(absentPeers.ingress, 'CLIENT'),
     { kind: 'heading', text: `Egress: what ${workload} can call, apart from cluster DNS` },
     ...layOutPeers(egress, 'SERVER', isWide),
+    ...layOutAbsentPeers(absentPeers.egress, 'SERVER'),
   ]
 }
 
@@ -79,6 +85,18 @@ function layOutPeers(result: ReachResult, column: 'CLIENT' | 'SERVER', isWide: b
     ...notes.map((text): Block => ({ kind: 'rows', rows: [{ text }] })),
     ...layOutUndecided(shown, isWide),
     ...doubts.flatMap(({ why, fix }) => [...field('Unknown', [why]), ...field('Fix', [fix])]),
+  ]
+}
+
+function layOutAbsentPeers(peers: readonly AbsentPeer[], column: 'CLIENT' | 'SERVER'): readonly Block[] {
+  if (peers.length === 0) return []
+  return [
+    { kind: 'heading', text: `Its rules also name these ${column.toLowerCase()}s, which have no pod in the input` },
+    {
+      kind: 'table',
+      columns: [column, 'PORTS', 'RULE'],
+      rows: peers.map(({ peer, ports, rules }) => [peer, ports, joinWithLimit(rules, 2)]),
+    },
   ]
 }
 

@@ -1,5 +1,6 @@
 /** The `policy reach` query: who can reach what under a set of policies, and through which workloads. */
 
+import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { gapFinding } from '#diagnosis/context/coverage/coverage'
@@ -13,9 +14,12 @@ import type { Report } from '#diagnosis/context/report'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { meshOf } from '#network/istio/enrollment'
 import { printConnections } from '#network/policy/connection-text'
+import type { Direction } from '#network/policy/rules/policy-rule'
 import { type Pattern, type PodsEnd, printEnd, printPattern } from '#policies/patterns/pattern'
+import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { rejectUnknownNames } from '#policies/reach/check-names'
 import { explainUndecided, type UndecidedRule } from '#policies/reach/explain-undecided'
+import { type AbsentPeer, findAbsentPeers } from '#policies/reach/find-absent-peers'
 import { findBypass } from '#policies/reach/find-bypass'
 import { findPaths, findPathsBesidePods, isCertain, type Path, type PathStep } from '#policies/reach/find-paths'
 import { type Doubt, findPossible } from '#policies/reach/find-possible'
@@ -55,13 +59,17 @@ export type ReachResult = {
 
 const maxPaths = 100_000
 
-export function queryReach(context: Context, pattern: Pattern, hops = 1): Report<ReachResult> {
+const populationOfContext = memoize((context: Context): Population => {
   const { policyIndex } = preparedPoliciesOf(
     pluginIgnoresPolicies(context) ? contextWithEnforcedPolicies(context) : context,
   )
   const collector = createFlowCollector(directoryOfCluster(context.cluster))
   const inventory = buildLastingInventory(collector, 'networkpolicy', clusterOptionsOf(context).ciliumLabels)
-  const population = populationOf({ context, policyIndex, inventory: { ...inventory, mesh: meshOf(context.cluster) } })
+  return populationOf({ context, policyIndex, inventory: { ...inventory, mesh: meshOf(context.cluster) } })
+})
+
+export function queryReach(context: Context, pattern: Pattern, hops = 1): Report<ReachResult> {
+  const population = populationOfContext(context)
   rejectUnknownNames(population, pattern, 'the pattern')
   const found = listPaths(findPaths(population, pattern, hops))
   const certain = found.filter(isCertain)
@@ -98,7 +106,13 @@ export function queryReach(context: Context, pattern: Pattern, hops = 1): Report
 }
 
 /** Who can call some pods, and what they can call. */
-export type WorkloadReach = { readonly workload: string; readonly ingress: ReachResult; readonly egress: ReachResult }
+export type WorkloadReach = {
+  readonly workload: string
+  readonly ingress: ReachResult
+  readonly egress: ReachResult
+  /** The peers that their rules name, and that no present pod matches. They do not affect the status. */
+  readonly absentPeers: Readonly<Record<Direction, readonly AbsentPeer[]>>
+}
 
 export function queryWorkloadReach(context: Context, pods: PodsEnd, hops = 1): Report<WorkloadReach> {
   const everyPod: PodsEnd = { kind: 'labels', namespace: '*', labels: {} }
@@ -110,10 +124,16 @@ export function queryWorkloadReach(context: Context, pods: PodsEnd, hops = 1): R
   const isUnknown = [ingress, egress].some(
     ({ status, result }) => status === 'unknown' || result.outsidePaths.length > 0,
   )
+  const population = populationOfContext(context)
+  const owners = ownersOfEnd(population.inventory, pods)
+  const absentPeers = {
+    ingress: findAbsentPeers(population, owners, 'ingress'),
+    egress: findAbsentPeers(population, owners, 'egress'),
+  }
   return {
     status: hasPeer ? 'ok' : isUnknown ? 'unknown' : 'failed',
     findings: ingress.findings,
-    result: { workload: printEnd(pods), ingress: ingress.result, egress: egress.result },
+    result: { workload: printEnd(pods), ingress: ingress.result, egress: egress.result, absentPeers },
   }
 }
 

@@ -1,10 +1,7 @@
 /** Finds the lines of the access files that are about a connection, and says what each has decided. */
 
-import { matchesGlob } from '#base/glob'
-import { containsIp } from '#base/prefix'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
-import { matchesSelector } from '#objects/model/selector'
-import { type AccessEnd, type AccessPort, blocksOf, namespaceNameLabel } from '#policies/access/access'
+import type { AccessEnd, AccessPort } from '#policies/access/access'
 import { type AccessLine, accessFile, withGroupEnds } from '#policies/access/access-line'
 import { printAccessEnd } from '#policies/access/access-text'
 import { isSameEnd } from '#policies/access/beyond'
@@ -12,6 +9,7 @@ import { endsOfOwner } from '#policies/decisions/owner-ends'
 import type { Side } from '#policies/needs/need'
 import { everyPort, intersectPorts, portProtocols, singlePort, unitePorts } from '#policies/patterns/port-sets'
 import type { Member } from '#policies/reach/population'
+import { selects } from '#policies/reach/selects'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
 import type { Decisions } from '#policies/store/decisions'
@@ -24,32 +22,6 @@ export function endsAt(line: AccessLine, side: Side): readonly AccessEnd[] {
 /** True if the line has the member at one side. */
 export function hasMember(line: AccessLine, side: Side, member: Member): boolean {
   return endsAt(line, side).some((end) => selects(end, member))
-}
-
-export function selects(end: AccessEnd, { endpoint, of }: Member): boolean {
-  switch (end.kind) {
-    case 'everyone':
-      return true
-    case 'pods': {
-      if (endpoint.kind !== 'pod') return false
-      const { namespace, labels } = endpoint.pod.meta
-      const namespaceLabels = { ...of.namespaceLabels, [namespaceNameLabel]: namespace }
-      return matchesSelector(end.namespaces, namespaceLabels) && matchesSelector(end.pods, labels)
-    }
-    case 'name':
-      return endpoint.kind === 'address' && matchesGlob(end.name, endpoint.dnsName ?? '')
-    case 'entity':
-      if (endpoint.kind === 'entity') return endpoint.name === end.name
-      return end.name === 'world' ? endpoint.kind === 'address' : endpoint.kind === 'node' && end.name === 'remote-node'
-    default: {
-      const { ip } = of
-      if (endpoint.kind === 'pod' || ip === undefined) return false
-      const address = endpoint.kind === 'address' ? endpoint.ip : ip
-      return blocksOf(end).some(
-        ({ cidr, except }) => containsIp(cidr, address) && !except.some((range) => containsIp(range, address)),
-      )
-    }
-  }
 }
 
 /** Returns the numbers of these ports. A name has those that the server gives it. */
