@@ -2,10 +2,12 @@
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { afterAll, beforeAll, expect } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
 import { Failure } from '#base/failure'
 import type { ClusterClient } from '#sources/cluster/client'
+import { feedFromFiles } from '#sources/object-feed'
 import { openBroker, type TestBroker } from '../broker/running-broker'
+import { runWords } from '../support/run-words'
 import { button, details, downloaded, edgesOf, link, patiently, test, textOf, withBrowser } from './steps'
 
 const open = withBrowser()
@@ -186,6 +188,26 @@ test('the Problems page shows the size of the database, the free space and the d
   const { page } = await signIn('/')
   await link(page, /^Problems/).click()
   await textOf(page.getByRole('main')).toMatch(/Storage.*MB used, .*B free, .* left at the current traffic/s)
+})
+
+test('with one of two nodes reporting and a pod not captured, the Agents table says what status says', async () => {
+  const own = await openBroker({ objects: await feedFromFiles(['samples/demo']) })
+  onTestFinished(own.stop)
+  const uncaptured = [{ namespace: 'shop', name: 'db-0', reason: 'no-interface' }]
+  const counts = { pods: 2, interfaces: 1, queuedReports: 0, lost: {}, problems: [] }
+  const state = { version: '0.0.0-test', source: 'bpf', mode: 'audit', ...counts, uncaptured }
+  const through = own.clock.now()
+  const report = { stream: 'test', sequence: 1, through, pendingAddresses: [], pods: [], hasAllPods: false, flows: [] }
+  await own.send('/api/v1/agents/node-a/reports', { clockOffset: 0, state, report })
+  const { code, out } = await runWords(['status', '--broker', own.url])
+  expect(code).toBe(1)
+  const status = out.replaceAll(/\s+/g, ' ')
+
+  const { page } = await open(`${own.url}/checks`)
+  const agents = page.getByRole('region', { name: 'Agents' })
+  await textOf(agents).toMatch(/node-b\s+No agent.*node-a.*shop\/db-0 is not captured/s)
+  expect(status).toContain(`FAIL ${await agents.locator('header .badge.bad').innerText()}`)
+  for (const note of await agents.locator('small').allInnerTexts()) expect(status).toContain(note)
 })
 
 test('pages have a strict Content-Security-Policy, and a missing asset is a 404', async () => {

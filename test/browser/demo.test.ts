@@ -56,7 +56,7 @@ async function expectArchiveOfCommands(page: Page): Promise<string> {
 
 test('six answers lead from Overview to the intruder failing, and the archive has the files of the command', async () => {
   const { page } = await open(demo.url, { permissions: ['clipboard-read', 'clipboard-write'] })
-  await textOf(page.getByRole('region', { name: 'Namespaces with default deny' })).toMatch(/1\s+of 12 enforced/)
+  await textOf(page.getByRole('region', { name: 'Namespaces with default deny' })).toMatch(/1\s+of 12 namespaces/)
   await link(page, 'Start the review').click()
   await textOf(item(page).locator('h2')).toMatch(/^marketing\/blog/)
   await textOf(item(page).locator('.choice.suggested')).toMatch(/^Block/)
@@ -323,9 +323,11 @@ test('an item links to its flows, a usual connection can be blocked, and an old 
   await textOf(summary(page)).toMatch(/^NOT READY.*search\/index:9200, blocked by you, although it was used/s)
 })
 
-test('a row keeps its own answer when one key answers the rest of its table', async () => {
+test('a row keeps the answer of a double click when one key answers the rest of its table', async () => {
   const { page } = await open(`${demo.url}/review?find=external+destinations`)
-  await button(rows(page).filter({ hasText: 'hooks.chat.example' }), 'Block').click()
+  const block = button(rows(page).filter({ hasText: 'hooks.chat.example' }), 'Block')
+  await block.dblclick()
+  expect(await block.getAttribute('aria-pressed')).toBe('true')
   await page.keyboard.press('o')
   await button(page, 'Summary').click()
   await textOf(page.getByRole('region', { name: 'Replay' }).getByRole('row', { name: /hooks\.chat/ })).toContain(

@@ -1,7 +1,12 @@
-/** The problems of the demo, and the page that explains each, in Chromium. */
-import { afterAll, beforeAll, expect } from 'vitest'
+/** The problems of the demo, the page that explains each, and each screen beside the JSON of its command, in Chromium. */
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import type { Locator } from 'playwright-core'
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
 import { runWords } from '../support/run-words'
 import { expectWholeMap } from './legibility'
+import { item, summary } from './review-steps'
 import { button, downloaded, link, seriousViolations, startServer, test, textOf, withBrowser } from './steps'
 
 const open = withBrowser()
@@ -10,6 +15,11 @@ beforeAll(async () => {
   demo = await startServer('demo')
 })
 afterAll(async () => expect(await demo.stop()).toBe(0))
+
+const objects = ['--from', 'samples/demo', '--from', 'samples/demo-teams']
+const jsonOf = async (...words: string[]) => JSON.parse((await runWords([...words, '-o', 'json'])).out)
+const cellsOf = (rows: Locator) =>
+  rows.evaluateAll((all) => all.map((row) => [...row.children].map((cell) => cell.textContent.trim())))
 
 test('the header counts five problems, each is listed once, and its page names the stage that fails', async () => {
   const { page } = await open(`${demo.url}/top`)
@@ -107,20 +117,10 @@ test('a page has the stages of the command, and counts its connections once', as
   const [slow] = counts[0].split(' ')
   expect(text).toMatch(new RegExp(`w5n9t.*10\\.244\\.2\\.12:8080\\s+${slow}\\s+${slow} \\(100%\\)`))
 
-  const objects = ['--from', 'samples/demo', '--from', 'samples/demo-teams']
-  const { out } = await runWords([
-    'explain',
-    'shop/web',
-    'shop/catalog',
-    '--broker',
-    demo.url,
-    ...objects,
-    '-o',
-    'json',
-  ])
+  const { verdict } = await jsonOf('explain', 'shop/web', 'shop/catalog', '--broker', demo.url, ...objects)
   const words = { ok: 'OK', warning: 'Degraded', skipped: 'Not checked' }
   const shown = await page.locator('.stages [role=img]').evaluateAll((all) => all.map((one) => one.ariaLabel))
-  expect(shown).toEqual(JSON.parse(out).verdict.stages.map(({ status }) => words[status]))
+  expect(shown).toEqual(verdict.stages.map(({ status }) => words[status]))
 })
 
 test('a pasted error without a client leads to its decision, and Back returns to it', async () => {
@@ -139,10 +139,123 @@ test('a pasted error without a client leads to its decision, and Back returns to
   await textOf(page.getByRole('article', { name: 'Question' })).toContain('analytics/report → shop/db:5432')
 })
 
-test('the summary warns of a job whose call can fail, as the command does', async () => {
+/** Runs the review of the files with which the demo starts. */
+function reviewOfDemo() {
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-review-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  for (const file of ['demo/policies.yaml', 'demo-teams/ingress-policies.yaml', 'demo-teams/portolan-decisions.txt'])
+    cpSync(join('samples', file), join(directory, basename(file)))
+  return jsonOf('policy', 'review', directory, '-A', '--start', 'all', '--broker', demo.url)
+}
+
+test('the summary, the questions and Overview have the facts of policy review', async () => {
+  const review = await reviewOfDemo()
   const { page } = await open(`${demo.url}/review?item=summary`)
-  await textOf(page.getByRole('region', { name: 'Warnings' })).toContain(
-    'shop/db-backup → shop/db:5432 can fail on every run',
+  const region = (name: string) => page.getByRole('region', { name, exact: true })
+  await textOf(summary(page).locator('header b')).toBe(review.status.replace('-', ' ').toUpperCase())
+  const { applied, files } = review.exposure
+  const figures = [applied.pairs, files.pairs, applied.internetClients, files.internetClients]
+  expect(await summary(page).locator('.amount b').allInnerTexts()).toEqual(figures.map(String))
+
+  // The command's text has these two in its headline and its list of permissive rules.
+  const statedElsewhere = ['review.default-deny-assumed', 'review.open-accepted']
+  const warnings = review.namespaces
+    .flatMap(({ findings }) => findings)
+    .filter(({ code }) => !statedElsewhere.includes(code))
+  expect(warnings.map(({ code }) => code)).toContain('review.early-call')
+  expect(await region('Warnings').locator('dd').allInnerTexts()).toEqual(
+    warnings.map(({ message }) => expect.stringContaining(message)),
+  )
+  const known = await region('What to know before you apply').innerText()
+  for (const { subject, peer } of review.summary.wide)
+    expect(known).toMatch(new RegExp(`${peer} → ${subject}|${subject} → ${peer}`))
+
+  const listed = region(`Open questions (${review.questions.length})`)
+  expect(await listed.locator('li').allInnerTexts()).toEqual(review.questions.map(({ title }) => title))
+  const labels = {
+    blocked: 'Blocked now',
+    unexplained: 'Unexplained',
+    'outside-servers': 'External destinations',
+    'shared-peers': 'Shared by most namespaces',
+    usual: 'Usual',
+  }
+  for (const { title, topic, owners, choices } of review.questions) {
+    await button(page.getByRole('navigation', { name: 'Questions' }), title).click()
+    await textOf(item(page).locator('h2')).toBe(title)
+    const teams = owners.length > 2 ? `${owners.length} teams` : `Team ${owners.join(' and ')}`
+    expect(await item(page).locator('header :is(.badge:not(.mark), .muted)').allInnerTexts()).toEqual([
+      labels[topic],
+      teams,
+    ])
+    const answers = await item(page)
+      .locator('.choice')
+      .evaluateAll((all) =>
+        all.map((one) => ({
+          text: one.children[1].textContent,
+          warnings: [...one.querySelectorAll('.risk')].map((risk) => risk.textContent.trim()),
+          isSuggested: one.classList.contains('suggested'),
+        })),
+      )
+    expect(new Set(answers)).toEqual(
+      new Set(choices.map(({ text, warnings, isSuggested }) => ({ text, warnings, isSuggested }))),
+    )
+  }
+
+  await link(page, 'Overview').click()
+  const closed = review.namespaces.filter(({ enforced }) => enforced.length > 0)
+  await textOf(region('Namespaces with default deny').locator('.amount')).toMatch(
+    new RegExp(`^${closed.length}\\s+of ${review.namespaces.length} namespaces$`),
+  )
+  const stageOf = ({ status, enforced, enforcement }): RegExp => {
+    if (enforced.length > 0) return enforcement.answer === 'yes' ? /^Enforced/ : /^Applied/
+    return { 'not-started': /^Stays open/, 'not-ready': /^Needs answers/, ready: /^Ready/ }[status]
+  }
+  const stages = (await cellsOf(region('Namespaces').locator('tbody tr'))).map(([name, , stage]) => [name, stage])
+  expect(Object.fromEntries(stages)).toEqual(
+    Object.fromEntries(review.namespaces.map((one) => [one.namespace, expect.stringMatching(stageOf(one))])),
+  )
+  const guarantees = review.summary.patterns.guarantees.flatMap(({ pattern, state }) => [`never ${pattern}`, state])
+  const shown = await region('Guarantees').locator('b, .badge').allInnerTexts()
+  expect(shown.map((text) => text.toLowerCase())).toEqual(guarantees)
+})
+
+test.each(['shop/db', 'shop/web'])('Access has the peers and ports of policy reach %s', async (workload) => {
+  const { ingress, egress } = await jsonOf('policy', 'reach', workload, ...objects)
+  const { page } = await open(`${demo.url}/access?workload=${workload}&under=applied`)
+  await page.locator('.fan').waitFor()
+  for (const [name, result, end] of [
+    ['Callers', ingress, 'from'],
+    ['Servers', egress, 'to'],
+  ] as const) {
+    const steps = [...result.paths, ...result.unknownPaths, ...result.outsidePaths].flat()
+    const peers = await page.getByRole('list', { name }).locator('.node').allTextContents()
+    expect(new Set(peers.map((text) => text.replace(', not used', '')))).toEqual(
+      new Set(steps.map((step) => `${step[end]} ${step.ports}`)),
+    )
+  }
+})
+
+test('Problems has the findings of check, and the agents of status', async () => {
+  const { findings } = await jsonOf('check', '--broker', demo.url)
+  const { items } = await jsonOf('status', '--broker', demo.url)
+  const { page } = await open(`${demo.url}/checks`)
+  const notes = findings.filter(({ severity }) => severity === 'info')
+  const problems = findings.filter(({ severity }) => severity !== 'info')
+  // The demo goes on recording, which changes the shares and the times in a message.
+  const withoutNumbers = (text: string) => text.replaceAll(/\d+/g, '')
+  for (const [tab, wanted] of [
+    ['Problems', problems],
+    ['Notes', notes],
+  ] as const) {
+    await button(page, `${tab} (${wanted.length})`).click()
+    const shown = page.locator('.findings > li')
+    await expect
+      .poll(async () => (await shown.allInnerTexts()).map(withoutNumbers))
+      .toEqual(wanted.map(({ message }) => expect.stringContaining(withoutNumbers(message))))
+  }
+  const agents = await cellsOf(page.getByRole('region', { name: 'Agents' }).locator('tbody tr'))
+  expect(agents.map((cells) => cells.slice(0, 5))).toEqual(
+    items.map(({ node, health, source, mode, pods }) => [node, { ok: 'Healthy' }[health], source, mode, String(pods)]),
   )
 })
 

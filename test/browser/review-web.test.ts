@@ -57,7 +57,7 @@ test('without any workload, neither the overview nor the summary counts pairs', 
   const { url, review } = await serve(newDirectory(), '--from', namespaces, '--flows', calls, '-n', 'store')
   const { page } = await open(url.href)
   const pairs = page.getByRole('region', { name: 'Workload pairs that can connect' })
-  await textOf(page.getByRole('region', { name: 'Namespaces with default deny' })).toContain('enforced')
+  await textOf(page.getByRole('region', { name: 'Namespaces with default deny' })).toMatch(/of \d+ namespace/)
   expect(await pairs.count()).toBe(0)
   await page.goto(review)
   await button(page, 'Summary').click()

@@ -53,7 +53,10 @@ export function wordQuestion(question: Question): Card {
   const items = itemsOf(question)
   const owners = [...new Set(items.flatMap((item) => item.owners))].sort()
   const item = onlyItemOf(question)
-  const common = { id: idOfQuestion(question), owners }
+  const common = {
+    id: idOfQuestion(question),
+    owners: [...new Set([...owners, ...(question.sharingTeams ?? [])])].sort(),
+  }
   if (item === undefined)
     return {
       ...common,

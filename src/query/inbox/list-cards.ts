@@ -3,7 +3,6 @@
 import { compareText } from '#base/text'
 import type { Period } from '#flows/directory'
 import { printDay } from '#flows/instant'
-import { teamOf } from '#policies/items/teams'
 import { dayMicros } from '#policies/record/traffic'
 import type { ReviewConnection } from '#policies/review/describe-item'
 import type { QuestionItem } from '#policies/review/questions/question'
@@ -16,6 +15,7 @@ import {
   type Topic,
   usualId,
 } from '#policies/review/questions/question'
+import { sharingTeamsOf } from '#policies/review/questions/sharing-teams'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import type { Review } from '#policies/review/summarize-review'
 import { wordTraffic } from '#policies/words/fact-words'
@@ -100,12 +100,12 @@ export function listCards(
   const { inventory } = assessment
   const homes = new Map(review.reports.flatMap(({ namespace, items }) => items.map((item) => [item, namespace])))
   const ownersOf = (items: readonly QuestionItem[]): readonly string[] => {
-    const sharing = items.flatMap((item) => namespacesSharing(review, item)).map((name) => teamOf(assessment, name))
+    const sharing = sharingTeamsOf(assessment, review.reports, items)
     return [...new Set([...items.flatMap(({ owners }) => owners), ...sharing])].sort()
   }
   return review.questions.map((question) => {
     const { topic, section, period, otherCalls } = question
-    const { id, title, facts, answers } = wordQuestion({ ...question, otherCalls: [] })
+    const { id, title, owners, facts, answers } = wordQuestion({ ...question, otherCalls: [] })
     const items = itemsOf(question)
     const rows = rowsOf(question)
     const shown = topic === 'usual' && !listsUsual ? rows.slice(0, maxUsualRows) : rows
@@ -118,7 +118,7 @@ export function listCards(
       section,
       heading: headingOf(question),
       title,
-      owners: ownersOf(items),
+      owners,
       namespaces: [...new Set(items.flatMap((item) => namespacesOf(item, homes.get(item))))],
       isOptional: isOptionalQuestion(question),
       subjects: subjects.map((subject) => ({ id: subject, digest: digests.get(subject) ?? '' })),
@@ -171,14 +171,6 @@ function headingOf(question: Question): string {
 function serversOf({ rows }: Question): readonly string[] {
   const asked = itemsOf({ rows: rows.filter(({ isNeighbor }) => !isNeighbor) })
   return asked.map(({ title }) => title.split(' → ').at(-1) ?? title)
-}
-
-/** Returns the namespaces that an item without connections concerns. Only one of them lists it. */
-function namespacesSharing({ reports }: Review, { id, section, connections }: QuestionItem): readonly string[] {
-  if (connections.length > 0) return []
-  return reports
-    .filter(({ affectsStatus, sharedItems }) => (section === 'baseline' ? affectsStatus : sharedItems.includes(id)))
-    .map(({ namespace }) => namespace)
 }
 
 /**

@@ -3,7 +3,7 @@ import { Printer } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { Link } from 'wouter'
 import { groupBy } from '#base/group-by'
-import { joinWithLimit } from '#base/text'
+import { joinWithLimit, pluralize } from '#base/text'
 import type { InboxCard } from '#query/inbox/list-cards'
 import { chosenOf, isAnswered } from '#query/inbox/review-session'
 import { useServer } from '../api/use-server'
@@ -61,9 +61,9 @@ function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isC
         <section className="box figure" aria-label="Namespaces with default deny">
           <h3>Namespaces with default deny</h3>
           <p className="row">
-            <Amount count={enforced} label={`of ${namespaces.length} enforced`} />
+            <Amount count={enforced} label={`of ${pluralize(namespaces.length, 'namespace')}`} />
           </p>
-          <progress aria-label="Share that is enforced" value={enforced} max={Math.max(1, namespaces.length)} />
+          <progress aria-label="Share with default deny" value={enforced} max={Math.max(1, namespaces.length)} />
         </section>
         {!screen.lacksWorkloads && (
           <ExposureFigures

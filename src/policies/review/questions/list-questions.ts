@@ -18,6 +18,7 @@ import {
   type Topic,
   topics,
 } from './question'
+import { sharingTeamsOf } from './sharing-teams'
 
 /**
  * Arranges the items as questions, in the order of their topics.
@@ -52,6 +53,7 @@ export function listQuestions(outcome: Outcome, reports: readonly NamespaceRepor
             otherCalls: [],
             ...table,
             section: table.topic === 'like' || table.topic === 'moving-servers' ? 'question' : first.section,
+            sharingTeams: sharingTeamsOf(outcome.assessment, reports, itemsOf(table)),
             period: periods.get(first) ?? null,
           }
     })

@@ -41,6 +41,8 @@ export type Question = {
   readonly topic: Topic
   readonly section: ReviewSection
   readonly rows: readonly QuestionRow[]
+  /** The teams of the namespaces that share one of its items. */
+  readonly sharingTeams?: readonly string[]
   /** The period of the record, in which a card marks the days with traffic. */
   readonly period: Period | null
   /** For the unexplained connections of one client: its other calls, the most similar first. */
