@@ -21,6 +21,28 @@ export async function internLabels(session: Session, labels: Labels | null | und
   return rows[0]?.labels_id ?? null
 }
 
+/** The same for a list. Returns the IDs in its order. */
+export async function internLabelSets(
+  session: Session,
+  sets: readonly (Labels | null | undefined)[],
+): Promise<readonly (number | null)[]> {
+  const texts = sets.map((labels) => (labels === null || labels === undefined ? null : jsonText(stableLabels(labels))))
+  const { rows } = await session.query<{ labels_id: number | null }>({
+    text: `with asked as (
+        select * from unnest($1::uuid[], $2::jsonb[]) with ordinality as a (labels_hash, labels, place)
+      ), given as (
+        insert into label_sets (labels_hash, labels)
+        select distinct on (labels_hash) labels_hash, labels from asked a
+        where labels_hash is not null and not exists (select from label_sets l where l.labels_hash = a.labels_hash and l.unused_since is null)
+        order by labels_hash on conflict (labels_hash) do update set unused_since = null returning labels_hash, labels_id
+      )
+      select coalesce(given.labels_id, known.labels_id) as labels_id
+      from asked left join given using (labels_hash) left join label_sets known using (labels_hash) order by place`,
+    values: [arrayLiteral(texts.map((text) => text && hashUuid(text))), arrayLiteral(texts)],
+  })
+  return rows.map(({ labels_id }) => labels_id)
+}
+
 export async function internEdgeEndpoint(session: Session, end: EdgeEndpoint): Promise<number> {
   const [id] = await internEdgeEndpoints(session, [end])
   return id as number

@@ -30,7 +30,9 @@ import { runLateResolution } from './owners/late-resolve'
 import { markStalePods, markTerminated } from './owners/mark-terminated'
 import { ipOwnerAt, ownershipHistory } from './owners/ownership'
 import { putPod } from './owners/put-pod'
+import { putPods } from './owners/put-pods'
 import { deleteService, putService } from './owners/put-service'
+import { putServices } from './owners/put-services'
 import {
   podAt,
   podByName,
@@ -145,8 +147,10 @@ export function createStore(opened: Engine, notices: readonly string[], database
       return answer
     }),
     putPod: ifRoom((post, now) => putPod(engine, post, now)),
+    putPods: ifRoom((posts, now) => putPods(engine, posts, now)),
     markDead: ifRoom((mark, now) => markTerminated(engine, mark, now)),
     putService: ifRoom((post, now) => putService(engine, post, now)),
+    putServices: ifRoom((posts, now) => putServices(engine, posts, now)),
     deleteService: ifRoom((target, now) => deleteService(engine, target, now)),
     flows: (filter, page) => readFlows(engine, filter, page),
     streamFlows: (filter) => streamPages((page) => readFlows(engine, filter, page)),

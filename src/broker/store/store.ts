@@ -28,9 +28,12 @@ export type Store = {
   readonly ingest: (batch: FlowBatch) => Promise<IngestResult>
   /** Returns undefined if nothing was stored, because the pod has no name or no address. */
   readonly putPod: (post: PodUpsert, now: Instant) => Promise<StoredPod | undefined>
+  /** The same for many pods, with few statements for those that are new. */
+  readonly putPods: (posts: readonly PodUpsert[], now: Instant) => Promise<void>
   /** Returns the number of pods marked as terminated. */
   readonly markDead: (mark: PodTermination, now: Instant) => Promise<number>
   readonly putService: (post: ServiceUpsert, now: Instant) => Promise<StoredService | undefined>
+  readonly putServices: (posts: readonly ServiceUpsert[], now: Instant) => Promise<void>
   /** Returns the number of Services deleted. */
   readonly deleteService: (target: ServiceTarget, now: Instant) => Promise<number>
   /** Sorted by first seen and then ID, newest first. */

@@ -7,7 +7,7 @@ import type { Directory } from '#flows/directory'
 import type { IncomingFlow } from '#flows/flow'
 import type { Instant } from '#flows/instant'
 import type { DemoConnection, LargeCluster, LargeDemoPod, LargeDemoWorkload } from './large-cluster'
-import { putServices, startPod } from './play-sample'
+import { putServices, startPods } from './play-sample'
 import { type SamplePod, sampleFlowAt } from './sample-traffic'
 
 const hour = 3_600_000_000
@@ -25,7 +25,7 @@ export async function replayLargeCluster(
   if ((await store.serviceByName('warehouse', 'redis')) === undefined) {
     report(`Storing ${directory.pods.length} pods and their Services`)
     await putServices(store, directory, start - 48 * hour)
-    for (const pod of directory.pods) await startPod(store, pod, start - 48 * hour)
+    await startPods(store, directory.pods, start - 48 * hour)
     for (let age = 23; age >= 0; age--) {
       if (age % 6 === 5) report(`Storing a day of traffic, from hour ${24 - age} of 24`)
       const time = start - age * hour - 1e6

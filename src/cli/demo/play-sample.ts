@@ -70,7 +70,7 @@ async function playHistory(player: Player, now: Instant): Promise<void> {
   const start = now - earlierDays * day - hour
   await putServices(store, directory, start)
   const running = directory.pods.filter(({ addresses }) => !addresses.includes(recycledAddress))
-  for (const pod of running) await startPod(store, pod, start)
+  await startPods(store, running, start)
   const rows = await playEarlierDays(player, running, now)
   for (let age = 24; age >= 0; age--) {
     const time = now - age * hour - (incidentMinutes + 1) * minute
@@ -111,8 +111,8 @@ async function playEarlierDays(player: Player, pods: readonly SamplePod[], now: 
 }
 
 async function recycleAddress({ store, directory: { pods } }: Player, now: Instant): Promise<void> {
-  for (const pod of pods.filter(({ addresses }) => addresses.includes(recycledAddress)))
-    await startPod(store, pod, now - minute)
+  const successors = pods.filter(({ addresses }) => addresses.includes(recycledAddress))
+  await startPods(store, successors, now - minute)
   const sample = { peer: recycledAddress, port: 5432, hits: 3, time: now - 40 * minute }
   await store.ingest({
     rows: pods.filter(({ name }) => name === 'db-0').map((pod) => sampleFlowAt(pod, 'INGRESS', sample)),
@@ -135,32 +135,30 @@ async function runBackup(
     workload: { kind: 'CronJob', name: 'db-backup' },
     nodeName: 'node-a',
   }
-  await startPod(store, pod, start)
+  await startPods(store, [pod], start)
   await store.markDead(pod, start + 3 * second)
   return sampleFlowsOfPod(pod, directory, { time: start + second, count: (connections) => connections })
 }
 
 export async function putServices(store: Store, directory: Directory, start: Instant): Promise<void> {
-  for (const { namespace, name, addresses, selector, ports } of directory.services) {
-    const clusterIps = addresses.map((address) => ({ address, kind: 'cluster' as const }))
-    await store.putService(
-      {
-        namespace,
-        name,
-        selector,
-        addresses: clusterIps,
-        isComplete: true,
-        createdAt: start,
-        record: { spec: { selector, ports } },
-      },
-      start,
-    )
-  }
+  const posts = directory.services.map(({ namespace, name, addresses, selector, ports }) => ({
+    namespace,
+    name,
+    selector,
+    addresses: addresses.map((address) => ({ address, kind: 'cluster' as const })),
+    isComplete: true,
+    createdAt: start,
+    record: { spec: { selector, ports } },
+  }))
+  await store.putServices(posts, start)
 }
 
-export async function startPod(store: Store, pod: SamplePod, startedAt: Instant): Promise<void> {
-  await store.putPod(
-    { ...pod, startedAt, isHostNetwork: false, record: { metadata: { labels: pod.labels } } },
+export async function startPods(store: Store, pods: readonly SamplePod[], startedAt: Instant): Promise<void> {
+  const posts = pods.map((pod) => ({
+    ...pod,
     startedAt,
-  )
+    isHostNetwork: false,
+    record: { metadata: { labels: pod.labels } },
+  }))
+  await store.putPods(posts, startedAt)
 }

@@ -56,5 +56,10 @@ export function podFromRow(row: PodRow): StoredPod {
 
 /** Converts parameter `$n`, in microseconds, to a timestamp. */
 export function instantSql(parameter: number): string {
-  return `(timestamptz 'epoch' + $${parameter}::int8 * interval '1 microsecond')`
+  return timestampSql(`$${parameter}::int8`)
+}
+
+/** Converts an expression, in microseconds, to a timestamp. */
+export function timestampSql(micros: string): string {
+  return `(timestamptz 'epoch' + ${micros} * interval '1 microsecond')`
 }

@@ -3,13 +3,15 @@
 import { canonicalAddresses } from '#flows/address'
 import type { Instant } from '#flows/instant'
 import type { PodUpsert, StoredPod } from '#flows/stored-owner'
+import type { EdgeEndpoint } from '#wire/edge-record'
 import { arrayLiteral, type Engine, type Session } from '../engines/engine'
 import { hashUuid, internEdgeEndpoint, internLabels, jsonOrNull, jsonText } from '../name-sets'
 import { queueOwnerChange } from './apply-owner-changes'
+import { lockNames } from './lock-names'
 import { instantSql, type PodRow, podColumns, podFromRow } from './pod-rows'
 
 /** A report with canonical addresses, no blank values and a resolved time. */
-type Report = Omit<PodUpsert, 'uid' | 'startedAt'> & {
+export type SettledPod = Omit<PodUpsert, 'uid' | 'startedAt'> & {
   readonly uid: string | null
   readonly startedAt: Instant | null
   readonly seenAt: Instant
@@ -18,17 +20,17 @@ type Report = Omit<PodUpsert, 'uid' | 'startedAt'> & {
 
 export async function putPod(engine: Engine, post: PodUpsert, now: Instant): Promise<StoredPod | undefined> {
   if (post.name.trim() === '') return undefined
-  const report = settle(post, now)
+  const report = settlePod(post, now)
   const row = (await seeAgain(engine, report)) ?? (await engine.transaction((session) => record(session, report)))
   return podFromRow(row)
 }
 
 /** A hash of everything in a report except its time. */
 export function podContentHash(post: PodUpsert): string {
-  return settle(post, 0).hash
+  return settlePod(post, 0).hash
 }
 
-function settle(post: PodUpsert, now: Instant): Report {
+export function settlePod(post: PodUpsert, now: Instant): SettledPod {
   const { seenAt, ...content } = post
   const known = {
     ...content,
@@ -41,7 +43,7 @@ function settle(post: PodUpsert, now: Instant): Report {
 }
 
 /** The fast path: an unchanged report of a running pod only updates its last-seen time. */
-async function seeAgain(session: Session, { namespace, name, hash, seenAt }: Report): Promise<PodRow | undefined> {
+async function seeAgain(session: Session, { namespace, name, hash, seenAt }: SettledPod): Promise<PodRow | undefined> {
   const { rows } = await session.query<PodRow>({
     name: 'see-pod-again',
     text: `with p as (
@@ -55,11 +57,8 @@ async function seeAgain(session: Session, { namespace, name, hash, seenAt }: Rep
   return rows[0]
 }
 
-async function record(session: Session, report: Report): Promise<PodRow> {
-  await session.query({
-    text: 'select pg_advisory_xact_lock(hashtextextended($1, 7))',
-    values: [`pod ${report.namespace}/${report.name}`],
-  })
+async function record(session: Session, report: SettledPod): Promise<PodRow> {
+  await lockNames(session, 'pod', [nameOfPod(report)])
   const known = await session.query<PodRow>({
     name: 'pod-instances',
     text: `select ${podColumns} from pods p where namespace = $1 and name = $2
@@ -82,7 +81,7 @@ async function record(session: Session, report: Report): Promise<PodRow> {
  * For a late report of an earlier instance, returns the start time of the running pod that now has the name. Terminated
  * pods are not successors, which limits the effect of clock skew between nodes.
  */
-function successorOf(known: readonly PodRow[], report: Report, before: number | undefined): Instant | undefined {
+function successorOf(known: readonly PodRow[], report: SettledPod, before: number | undefined): Instant | undefined {
   const start = report.startedAt ?? known.find(({ pod_id }) => pod_id === before)?.started_at ?? null
   if (start === null) return undefined
   const later = known.flatMap(({ pod_id, is_dead, started_at }) =>
@@ -135,15 +134,25 @@ export function choosePodInstance(
   return chosen?.pod_id
 }
 
-async function write(session: Session, report: Report, before: number | undefined): Promise<PodRow> {
-  const isNode = report.isHostNetwork === true
-  const end = await internEdgeEndpoint(session, {
-    kind: isNode ? 'node' : 'pod',
-    namespace: report.namespace,
-    workload: report.workload ?? null,
-    name: report.workload ? null : report.name,
-  })
-  const key = report.uid ?? `${report.namespace}/${report.name}/${report.startedAt ?? 'unknown'}`
+export function nameOfPod({ namespace, name }: SettledPod): string {
+  return `${namespace}/${name}`
+}
+
+export function keyOfPod({ uid, namespace, name, startedAt }: SettledPod): string {
+  return uid ?? `${namespace}/${name}/${startedAt ?? 'unknown'}`
+}
+
+export function edgeEndOfPod({ isHostNetwork, namespace, workload, name }: SettledPod): EdgeEndpoint {
+  return {
+    kind: isHostNetwork === true ? 'node' : 'pod',
+    namespace,
+    workload: workload ?? null,
+    name: workload ? null : name,
+  }
+}
+
+async function write(session: Session, report: SettledPod, before: number | undefined): Promise<PodRow> {
+  const end = await internEdgeEndpoint(session, edgeEndOfPod(report))
   const values = [
     report.namespace,
     report.name,
@@ -164,7 +173,7 @@ async function write(session: Session, report: Report, before: number | undefine
   ]
   const { rows } =
     before === undefined
-      ? await session.query<PodRow>({ name: 'insert-pod', text: insertText, values: [...values, key] })
+      ? await session.query<PodRow>({ name: 'insert-pod', text: insertText, values: [...values, keyOfPod(report)] })
       : await session.query<PodRow>({ text: updateText, values: [...values, before, report.workload === undefined] })
   return rows[0] as PodRow
 }
@@ -196,7 +205,7 @@ const updateText = `with p as (
     where pod_id = $17::int8 and namespace = $1 and name = $2 returning *
   ) select ${podColumns} from p`
 
-async function holdAddresses(session: Session, report: Report, pod: PodRow): Promise<void> {
+async function holdAddresses(session: Session, report: SettledPod, pod: PodRow): Promise<void> {
   if (report.addresses.length > 0) {
     await session.query({
       name: 'release-addresses',
@@ -223,7 +232,7 @@ async function holdAddresses(session: Session, report: Report, pod: PodRow): Pro
 }
 
 /** A pod name is reused only after its pod is deleted, so earlier instances ended no later than this one's start. */
-async function endPredecessors(session: Session, report: Report, pod: PodRow): Promise<void> {
+async function endPredecessors(session: Session, report: SettledPod, pod: PodRow): Promise<void> {
   const ended = `coalesce(least(${instantSql(4)}, ${instantSql(5)}), ${instantSql(5)})`
   await session.query({
     name: 'end-predecessors',
@@ -241,7 +250,7 @@ async function endPredecessors(session: Session, report: Report, pod: PodRow): P
 }
 
 /** Records the node's addresses, which a host-network pod also has. */
-async function noteNode(session: Session, report: Report, pod: PodRow): Promise<void> {
+async function noteNode(session: Session, report: SettledPod, pod: PodRow): Promise<void> {
   const addresses = [...(report.hostAddresses ?? []), ...(pod.is_host_network === true ? report.addresses : [])]
   if (addresses.length === 0) return
   await session.query({

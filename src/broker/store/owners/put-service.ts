@@ -3,15 +3,17 @@
 import { canonicalAddress } from '#flows/address'
 import type { Instant } from '#flows/instant'
 import type { NodePort, ServiceUpsert, StoredService } from '#flows/stored-owner'
+import type { EdgeEndpoint } from '#wire/edge-record'
 import { arrayLiteral, type Engine, type Session } from '../engines/engine'
 import { hashUuid, internEdgeEndpoint, internLabels, jsonOrNull, jsonText } from '../name-sets'
 import type { ServiceTarget } from '../store'
 import { queueOwnerChange } from './apply-owner-changes'
+import { lockNames } from './lock-names'
 import { instantSql } from './pod-rows'
 import { type AddressClaim, latestCreation, readPreviousOwners, transferAddresses } from './service-handover'
 import { type ServiceRow, serviceColumns, serviceFromRow } from './service-rows'
 
-type Report = Omit<ServiceUpsert, 'uid' | 'createdAt'> & {
+export type SettledService = Omit<ServiceUpsert, 'uid' | 'createdAt'> & {
   readonly uid: string | null
   readonly createdAt: Instant | null
   readonly nodePorts: readonly NodePort[]
@@ -24,7 +26,7 @@ export async function putService(
   post: ServiceUpsert,
   now: Instant,
 ): Promise<StoredService | undefined> {
-  const report = settle(post, now)
+  const report = settleService(post, now)
   if (report.name.trim() === '') return undefined
   if (report.addresses.length === 0 && report.nodePorts.length === 0) return undefined
   const row = await engine.transaction((session) => record(session, report))
@@ -39,7 +41,7 @@ export async function deleteService(engine: Engine, target: ServiceTarget, now: 
   return rows[0]?.ended ?? 0
 }
 
-function settle(post: ServiceUpsert, now: Instant): Report {
+export function settleService(post: ServiceUpsert, now: Instant): SettledService {
   const { seenAt, ...content } = post
   const addresses = new Map(
     post.addresses
@@ -56,11 +58,8 @@ function settle(post: ServiceUpsert, now: Instant): Report {
   return { ...known, seenAt: Math.min(seenAt ?? now, now), hash: hashUuid(jsonText(known)) }
 }
 
-async function record(session: Session, report: Report): Promise<ServiceRow> {
-  await session.query({
-    text: 'select pg_advisory_xact_lock(hashtextextended($1, 8))',
-    values: [`service ${report.namespace}/${report.name}`],
-  })
+async function record(session: Session, report: SettledService): Promise<ServiceRow> {
+  await lockNames(session, 'service', [nameOfService(report)])
   const running = await session.query<ServiceRow>({
     text: `select ${serviceColumns} from services s where namespace = $1 and name = $2 and deleted_at is null
       order by last_seen desc`,
@@ -102,7 +101,7 @@ async function readRow(session: Session, id: number): Promise<ServiceRow> {
  * For a report of an earlier instance, returns the creation time of the Service that now has the name. Both times come
  * from the API server.
  */
-function successorOf(running: readonly ServiceRow[], { createdAt }: Report): Instant | undefined {
+function successorOf(running: readonly ServiceRow[], { createdAt }: SettledService): Instant | undefined {
   const later = running.flatMap(({ created_at }) =>
     created_at !== null && createdAt !== null && created_at > latestCreation(createdAt) ? [created_at] : [],
   )
@@ -110,7 +109,7 @@ function successorOf(running: readonly ServiceRow[], { createdAt }: Report): Ins
 }
 
 /** Records a late report of a deleted Service without taking any address from a current one. */
-async function recordEarlier(session: Session, report: Report, successor: Instant): Promise<ServiceRow> {
+async function recordEarlier(session: Session, report: SettledService, successor: Instant): Promise<ServiceRow> {
   const known = await session.query<ServiceRow>({
     text: `select ${serviceColumns} from services s where namespace = $1 and name = $2 and uid = $3
       order by last_seen desc limit 1`,
@@ -125,7 +124,15 @@ async function recordEarlier(session: Session, report: Report, successor: Instan
   return readRow(session, id)
 }
 
-async function write(session: Session, report: Report, same: ServiceRow | undefined): Promise<number> {
+export function nameOfService({ namespace, name }: SettledService): string {
+  return `${namespace}/${name}`
+}
+
+export function edgeEndOfService({ namespace, name }: SettledService): EdgeEndpoint {
+  return { kind: 'service', namespace, workload: null, name }
+}
+
+async function write(session: Session, report: SettledService, same: ServiceRow | undefined): Promise<number> {
   const values = [
     report.namespace,
     report.name,
@@ -133,12 +140,7 @@ async function write(session: Session, report: Report, same: ServiceRow | undefi
     jsonOrNull(report.selector),
     await internLabels(session, report.labels),
     await internLabels(session, report.selector),
-    await internEdgeEndpoint(session, {
-      kind: 'service',
-      namespace: report.namespace,
-      workload: null,
-      name: report.name,
-    }),
+    await internEdgeEndpoint(session, edgeEndOfService(report)),
     jsonOrNull(report.record),
     report.hash,
     report.createdAt,
@@ -167,7 +169,7 @@ const updateText = `update services set uid = coalesce($3, uid), selector = coal
   where service_id = $12::int8 and namespace = $1 and name = $2 returning service_id`
 
 /** A ClusterIP belongs to one Service at a time, but external and load balancer addresses can be shared. */
-async function endAddresses(session: Session, report: Report, { id, clusterIps }: AddressClaim): Promise<void> {
+async function endAddresses(session: Session, report: SettledService, { id, clusterIps }: AddressClaim): Promise<void> {
   const addresses = arrayLiteral(report.addresses.map(({ address }) => address))
   if (report.isComplete) {
     await session.query({
@@ -183,7 +185,7 @@ async function endAddresses(session: Session, report: Report, { id, clusterIps }
   })
 }
 
-async function keepAddresses(session: Session, report: Report, id: number): Promise<void> {
+async function keepAddresses(session: Session, report: SettledService, id: number): Promise<void> {
   const addresses = arrayLiteral(report.addresses.map(({ address }) => address))
   await session.query({
     text: `insert into service_addresses as a (address, address_kind, service_id, namespace, name, uid, created_at, held_from, last_seen)
@@ -197,11 +199,11 @@ async function keepAddresses(session: Session, report: Report, id: number): Prom
   })
 }
 
-function nodePortLists({ nodePorts }: Report): readonly [string, string] {
+function nodePortLists({ nodePorts }: SettledService): readonly [string, string] {
   return [arrayLiteral(nodePorts.map(({ protocol }) => protocol)), arrayLiteral(nodePorts.map(({ port }) => port))]
 }
 
-async function endNodePorts(session: Session, report: Report, id: number): Promise<void> {
+async function endNodePorts(session: Session, report: SettledService, id: number): Promise<void> {
   await session.query({
     text: `update node_ports n set is_dead = true, died_at = ${instantSql(2)}
       where service_id = $1::int8 and not is_dead and not exists (
@@ -210,7 +212,7 @@ async function endNodePorts(session: Session, report: Report, id: number): Promi
   })
 }
 
-async function keepNodePorts(session: Session, report: Report, id: number): Promise<void> {
+async function keepNodePorts(session: Session, report: SettledService, id: number): Promise<void> {
   await session.query({
     text: `insert into node_ports as n (protocol, port, service_id, namespace, name, uid, created_at, last_seen)
       select distinct given.protocol, given.port, s.service_id, s.namespace, s.name, s.uid, s.created_at, ${instantSql(2)}
