@@ -7,6 +7,7 @@ import type { Browser, Page } from 'playwright-core'
 import type { NetworkMap } from '#query/map/network-map'
 import { type BrokerProcess, startProcess } from '../test/broker/broker-process'
 import { chromiumPath, launchChromium, visit } from '../test/browser/chromium'
+import { benchLargeDemo } from './bench-large-demo'
 import { applicationManifests, connectionCount, fillDatabase, podManifests, putCallers, putMapEdges } from './big-map'
 
 type Row = readonly string[]
@@ -54,6 +55,7 @@ export async function benchWeb(
       [`policy edit to denied flows, ${connectionCount} connections`, `${Math.round(editMs)} ms`, '', '', '200 ms', ''],
       ['first load, compressed, without API responses', `${of('kilobytes')} kB`, '', '', '400 kB', ''],
       ['page memory (peak RSS of the renderer)', `${of('megabytes')} MB`, '', '', '400 MB', ''],
+      ...(await benchLargeDemo(browser, rounds, say)),
     ]
   } finally {
     await browser.close()

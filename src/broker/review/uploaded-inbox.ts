@@ -74,7 +74,8 @@ function openFiles(
 ): Inbox {
   const { flows, directory, captureGaps = [], now } = record
   const inputOf = files?.store.filesOf ?? appliedInput
-  const query = queryReviewer(context, { inputOf, now, clock: now, ownerLabel }, directory)
+  // No page shows the items of a namespace that stays open.
+  const query = queryReviewer(context, { inputOf, now, clock: now, ownerLabel, skipsPreviews: true }, directory)
   query.add(flows)
   const reviewer = query.finish(captureGaps)
   const decide: Decide = (choices, earlier) => {

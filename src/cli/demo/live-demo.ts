@@ -9,6 +9,7 @@ import { decisionsFile } from '#policies/store/decisions'
 import { feedFromFiles } from '#sources/object-feed'
 import { join } from '#system/paths'
 import type { Io } from '../io'
+import { tuneCompilerFor } from '../policy/tune-v8'
 import { sampleDirectory } from '../sample-directory'
 import { reportAt, runDemoAgents } from './demo-agents'
 import { type DemoBrokerOptions, startDemoBrokerOn } from './demo-broker'
@@ -42,7 +43,7 @@ export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Pro
     }
     const objects = await feedFromFiles(large ? [source] : [source, sampleDirectory('demo-teams')])
     cleanups.push(objects.close)
-    if (large === undefined) skipWasmOptimizer()
+    limitWasmOptimizer(options.isLarge)
     const store = await openStore({ data: options.data })
     cleanups.push(store.close)
     const { cluster } = objects.read()
@@ -59,6 +60,7 @@ export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Pro
     const defaultUpload = large ? undefined : { directory: 'policies', files: readSampleFiles(), start: ['all'] }
     const parts = { store, clock: systemClock, objects, isSample: true, defaultUpload }
     const broker = await startDemoBrokerOn(io, parts, options)
+    tuneCompilerFor(cluster)
     // The broker closes the store when it stops, so the traffic must end before.
     cleanups.push(broker.stop, traffic.stop, (await runDemoAgents(broker.url, cluster, agentsStart)).stop)
     io.out(`Portolan is running with sample data until you press Ctrl-C. Open ${broker.url}/
@@ -73,11 +75,11 @@ For the command-line tour, run: portolan demo --tour
   }
 }
 
-/** With V8's defaults, optimizing PostgreSQL's WebAssembly takes more CPU time than the small sample's queries. */
-function skipWasmOptimizer(): void {
-  setFlagsFromString('--no-wasm-dynamic-tiering')
-  setFlagsFromString('--no-wasm-tier-up')
-  setFlagsFromString('--wasm-lazy-validation')
+/** With V8's defaults, optimizing PostgreSQL's WebAssembly takes more CPU time than it saves in a sample's queries. */
+function limitWasmOptimizer(isLarge: boolean): void {
+  // The large sample gains from optimizing the few functions that run for each flow.
+  const flags = isLarge ? ['--wasm-tiering-budget=200000000'] : ['--no-wasm-dynamic-tiering', '--no-wasm-tier-up']
+  for (const flag of [...flags, '--wasm-lazy-validation']) setFlagsFromString(flag)
 }
 
 /** The repository of the demo's cluster: the policies that the shop has already, and a few earlier decisions. */
