@@ -49,6 +49,17 @@ describe('with objects', () => {
     expect(await shop.works('shop/web', 'shop/api:8080')).toBe(true)
   })
 
+  test('a port that neither the pods nor their Services have is stored, and is not reported as allowed', async () => {
+    const doubt = expect.stringMatching(/^UNKNOWN.*declares the port of shop\/api:443\..*8080/s)
+    const shop = await closedSource(sketch)
+    expect(await shop.allow('shop/db', 'shop/api:443', ...objects)).toMatchObject({ code: 3, out: doubt })
+    expect(shop.read(ofShop)).toContain('allow shop/db -> shop/api:443')
+
+    shop.type(ofShop, 'allow shop/mail -> shop/api:443')
+    expect(await shop.compile(...objects)).toMatchObject({ code: 3, out: doubt })
+    expect((await shop.compile(...objects)).code).toBe(0)
+  })
+
   test('the address of a client pod is its workload', async () => {
     const shop = await closedSource(sketch)
     expect((await shop.block(addressOf(sketch, 'shop/web'), 'shop/api', ...objects)).code).toBe(0)

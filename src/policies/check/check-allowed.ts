@@ -19,7 +19,7 @@ import { contextOfStore, relateToPattern } from '#policies/store/relate-ends'
 import { connectionsOfTitle } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
-import { findWrongEnd, mayBeOfCluster, showsPorts, undeclaredPortsOf } from './check-ends'
+import { findWrongEnd, mayBeOfCluster, otherPortsOf, showsPorts } from './check-ends'
 import type { CheckedFiles } from './known-ends'
 import { hasReviewedLine, reviewedLinesTo, statedLinesOf } from './reviewed-lines'
 import type { CheckResults, ConnectionConflict, LineDoubt, LineNote } from './verdict'
@@ -34,7 +34,7 @@ export function checkAllowed(files: CheckedFiles, pattern: Pattern): CheckResult
   return {
     conflicts: [...denyingEndsOf(files, pattern), ...(wrong === undefined ? [] : [wrong])],
     doubts: doubtsOfAllowed(files, pattern),
-    notes: [...unreadEndsOf(files.workspace, pattern), ...undeclaredPortsOf(files, pattern)],
+    notes: unreadEndsOf(files.workspace, pattern),
   }
 }
 
@@ -95,17 +95,23 @@ export function doubtsOfLines(files: CheckedFiles, patterns: readonly Pattern[])
 
 function doubtsOfAllowed(files: CheckedFiles, pattern: Pattern): readonly UncheckedDoubt[] {
   const { workspace, objects } = files
+  const declared = otherPortsOf(files, pattern)
   const isChecked = (subject: Unchecked): boolean => {
     if (objects === undefined) return false
     if (subject === 'address') return objects.showsAddresses()
-    if (subject === 'port') return objects.knowsEnds({ ...pattern, client: pattern.server })
+    if (subject === 'port') return declared.length === 0 && objects.knowsEnds({ ...pattern, client: pattern.server })
     // Manifests show neither the plugin nor which pods are enrolled.
     const showsSubject = subject === 'mesh' ? objects.hasMesh() : objects.showsPlatform()
     return showsSubject && objects.knowsEnds(pattern)
   }
   return uncheckedOf(workspace, pattern)
     .filter((subject) => !isChecked(subject))
-    .map((subject) => ({ kind: 'unchecked', subject, connection: typedConnectionOf(pattern) }))
+    .map((subject) => ({
+      kind: 'unchecked',
+      subject,
+      connection: typedConnectionOf(pattern),
+      ...(subject === 'port' && declared.length > 0 && { declared }),
+    }))
 }
 
 /** Returns what the rules of a stated line depend on, and no other line shows. */

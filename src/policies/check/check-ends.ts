@@ -184,15 +184,12 @@ export function sharedLabelsOf({ objects }: CheckedFiles, pattern: Pattern): rea
   })
 }
 
-/** Returns a note if the server declares ports, and none of them is in the pattern. A pod can listen on others. */
-export function undeclaredPortsOf(files: CheckedFiles, pattern: Pattern): readonly LineNote[] {
+/** Returns the ports that the server declares, if none of them is in the pattern. A pod can listen on others. */
+export function otherPortsOf(files: CheckedFiles, pattern: Pattern): readonly string[] {
   const served = pattern.server.kind === 'workload' ? servedPortsAt(files, pattern.server) : []
   const numbers = singlePortsOf(pattern.ports)
-  if (served.length === 0 || numbers.length === 0 || served.some(({ port }) => numbers.includes(port))) return []
-  if (showsPorts(files.workspace, pattern)) return []
-  return [
-    { kind: 'port-undeclared', server: printEnd(pattern.server), ports: [...new Set(served.map(printServedPort))] },
-  ]
+  if (numbers.length === 0 || served.some(({ port }) => numbers.includes(port))) return []
+  return [...new Set(served.map(printServedPort))]
 }
 
 /** Returns the mistake of a namespace that the input lacks, and that is nearly one which it has. */

@@ -165,12 +165,14 @@ export type WayFails = {
   readonly keepsSource: boolean
 }
 
-/** The cluster's objects would settle each of these. */
+/** The cluster's objects would settle each of these, unless the server does not declare the port. */
 export type LineDoubt =
   | {
       readonly kind: 'unchecked'
       readonly subject: 'port' | 'address' | 'mesh' | 'service'
       readonly connection: TypedConnection
+      /** Set for a port, if the server declares only these other ones. */
+      readonly declared?: readonly string[]
       /** The number of other connections of the same line that have this doubt. */
       readonly further?: number
     }
@@ -193,8 +195,6 @@ export type LineNote =
   | { readonly kind: 'former-stays'; readonly workload: string }
   /** No pod of the server has a port with this name. */
   | { readonly kind: 'port-unnamed'; readonly server: string; readonly port: string; readonly names: readonly string[] }
-  /** The server declares only these other ports. */
-  | { readonly kind: 'port-undeclared'; readonly server: string; readonly ports: readonly string[] }
   /** Other lines of a namespace disagree with its rules. */
   | { readonly kind: 'other-lines'; readonly namespace: string }
   /** The directory lacks the policies of one end. */

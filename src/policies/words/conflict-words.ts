@@ -149,7 +149,12 @@ export function wordDoubt(doubt: LineDoubt): readonly string[] {
   if (doubt.kind === 'unchecked') {
     const { further = 0 } = doubt
     const others = further === 0 ? [] : [`The same holds for ${pluralize(further, 'other connection')} of that line.`]
-    return [wordUnchecked(doubt), ...others, settlingAdvice]
+    if (doubt.declared === undefined) return [wordUnchecked(doubt), ...others, settlingAdvice]
+    return [
+      `No container or Service declares the port of ${doubt.connection[1]}. That workload has ${joinWithLimit(doubt.declared, 8)}.`,
+      ...others,
+      'If its pods listen on that port, declare it as a containerPort. Otherwise, take the line back with portolan policy remove.',
+    ]
   }
   const { conflict } = doubt
   if (conflict.kind === 'still-works')

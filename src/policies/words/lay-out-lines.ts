@@ -214,8 +214,6 @@ function wordWarning(
         `No pod of ${warning.server} has a port named ${warning.port}, so the rule for that port admits nothing.`,
         ...(warning.names.length === 0 ? [] : [`Its named ports: ${joinWithLimit(warning.names, 8)}.`]),
       ]
-    case 'port-undeclared':
-      return [`${warning.server} does not declare that port. It has ${joinWithLimit(warning.ports, 8)}.`]
     case 'spared':
       return [wordSpared(warning)]
     case 'other-lines':
