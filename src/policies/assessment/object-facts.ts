@@ -15,7 +15,7 @@ import { exposedPairsOf } from '#policies/reach/exposed-pairs'
 import { findExample } from '#policies/reach/find-example'
 import type { Example, Possibility } from '#policies/reach/find-possible'
 import { judgePair } from '#policies/reach/find-possible'
-import type { Population } from '#policies/reach/population'
+import type { Member, Population } from '#policies/reach/population'
 import { populationOf } from '#policies/reach/population'
 import type { ReachQuestion } from '#policies/reach/question'
 import { resolveService } from '#policies/reach/resolve-service'
@@ -74,8 +74,9 @@ function missedSelectorOf(assessment: ClusterAssessment, line: WorkloadLine): Se
   const { inventory, context } = assessment
   const owner = inventory.byKey.get(keyOfWorkload(line))
   if (!context.hasObjects || owner === undefined || owner.isHostNetwork || isGone(assessment, owner)) return undefined
-  const pods = [assessment.endpointOf(owner), ...populationOf(assessment).podsOf(owner)]
-  if (line.selectors.some((end) => pods.some(({ of }) => selectsPod(end, of)))) return undefined
+  const isSelected = ({ of }: Pick<Member, 'of'>): boolean => line.selectors.some((end) => selectsPod(end, of))
+  if (isSelected(assessment.endpointOf(owner)) || populationOf(assessment).podsOf(owner).some(isSelected))
+    return undefined
   const selection = selectionOf(inventory, owner)
   return selection && podsIn(owner.namespace, selection.selector)
 }

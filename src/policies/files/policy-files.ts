@@ -4,7 +4,7 @@ import { isMap, isSeq, LineCounter, type Node } from 'yaml'
 import { type Finding, type ObjectRef, printOrigin, printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { recordOf } from '#base/json'
-import { memoize } from '#base/memoize'
+import { memoize, once } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import type { RawObject } from '#objects/manifests/text/raw-object'
@@ -118,11 +118,16 @@ function doubtNullLists(object: RawObject, root: string): readonly string[] {
 /** The YAML document that has a policy. `root` is the policy's path in it, which is not empty in a List. */
 export type PolicyPlace = { readonly file: string; readonly document: number; readonly root: YamlPath }
 
-type Outline = { readonly node: Node | null; readonly lineAt: (offset: number) => number; readonly lastLine: number }
+type Outline = {
+  readonly text: string
+  readonly parse: () => Node | null
+  readonly lineAt: (offset: number) => number
+  readonly lastLine: number
+}
 
 const outlines = memoize((_files: PolicyFiles) => new Map<string, readonly Outline[]>())
 
-/** Parses each document once, however many items point into it. */
+/** Parses a document on demand and once, however many items point into it. `lineAt` needs it parsed. */
 function outlineOf(files: PolicyFiles, file: string): readonly Outline[] {
   let lines = 0
   return getOrAdd(outlines(files), file, () =>
@@ -130,7 +135,8 @@ function outlineOf(files: PolicyFiles, file: string): readonly Outline[] {
       const [first, counter] = [lines, new LineCounter()]
       lines += text.split('\n').length - Number(text.endsWith('\n'))
       return {
-        node: parseNode(text, counter),
+        text,
+        parse: once(() => parseNode(text, counter)),
         lineAt: (offset: number) => first + counter.linePos(offset).line,
         lastLine: lines,
       }
@@ -148,7 +154,9 @@ export function findPolicyPlace(
   const outline = files.has(file) ? outlineOf(files, file) : []
   const document = outline.findIndex(({ lastLine }) => lastLine >= line)
   if (document < 0) return undefined
-  const list = findNode(outline[document]?.node ?? null, ['items'])
+  // A policy with thousands of peers is slow to parse with its positions, and only a List needs those.
+  const { text = '', parse } = outline[document] ?? {}
+  const list = /items|\\/.test(text) ? findNode(parse?.() ?? null, ['items']) : undefined
   if (!isSeq(list)) return { file, document, root: [] }
   const place = list.items.findIndex(
     (item) =>
@@ -162,6 +170,7 @@ export function findPolicyPlace(
 
 /** The line of a field such as `spec.ingress[0]`, or else of its policy. */
 export function lineOfField(files: PolicyFiles, { file, document, root }: PolicyPlace, path: string): number {
-  const { node = null, lineAt } = outlineOf(files, file)[document] ?? {}
+  const { parse, lineAt } = outlineOf(files, file)[document] ?? {}
+  const node = parse?.() ?? null
   return lineAt?.(findNode(node, [...root, ...parseYamlPath(path)])?.range?.[0] ?? 0) ?? 1
 }
