@@ -173,10 +173,12 @@ describe.each([
 
 test.each(['Calico with iptables', 'Cilium with a tunnel'])(
   'under %s, no policy denies a pod its own loopback',
-  (platform) => {
+  async (platform) => {
     const address = '127.0.0.1:5432'
     const objects = [...entranceCluster({ platform, address }), egress()]
-    expect(statusesOf(objects, 'store/till', address)).toEqual(everywhere('ok'))
+    for (const target of [address, 'localhost:5432'])
+      expect(statusesOf(objects, 'store/till', target), target).toEqual(everywhere('ok'))
+    expect(await answerOf(objects, ['explain', 'store/till', 'http://localhost:5432'])).toMatch(/^OK/)
   },
 )
 

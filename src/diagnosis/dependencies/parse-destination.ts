@@ -10,7 +10,7 @@ import { badRequest, QueryError } from '#diagnosis/context/query-error'
 import { type CalledEntrance, calledEntrances } from '#diagnosis/context/targets/called-entrance'
 import { serviceOfHost } from '#diagnosis/context/targets/other-names'
 import { type PolicyTarget, parseTarget } from '#diagnosis/context/targets/resolve-target'
-import { hostOfTarget, targetAndPort, withSlashes } from '#diagnosis/context/targets/target-syntax'
+import { hostOfTarget, targetAndPort, withHostsAddress, withSlashes } from '#diagnosis/context/targets/target-syntax'
 import { workloadOfPod } from '#flows/pod-workload'
 import { endpointOfIp } from '#network/policy/evaluate/classify'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
@@ -69,11 +69,12 @@ export function splitTarget(context: Context, request: QuestionRequest): SplitTa
   // A final dot turns the search list off.
   const finalDot =
     http && to.toLowerCase().includes(`//${http.host}.`) && /\/\/[^/?#]*\.(?::\d+)?(?:[/?#]|$)/.test(to) ? '.' : ''
-  const { text, port } = http
+  const { text: host, port } = http
     ? { text: http.host.replaceAll(/[[\]]/g, '') + finalDot, port: String(http.port) }
     : other
       ? { text: other.host, port: other.port ?? request.port }
       : targetAndPort(withSlashes(to), request.port)
+  const text = withHostsAddress(host)
   const scheme = isUrl(to) ? to.slice(0, to.indexOf(':')).toLowerCase() : undefined
   const isName = canonicalIp(text) === undefined && (scheme !== undefined || isHostName(context, text))
   return { text, port, scheme, http, isName }

@@ -12,7 +12,7 @@ import { isHeadless, type Service } from '#objects/model/service'
 import { ipv4EgressInterfaceOf } from '../platform/unfiltered-traffic'
 import { badRequest, FlagError, QueryError, refuseEnd, refuseWithAdvice } from '../query-error'
 import { parseTarget } from './resolve-target'
-import { internetAddresses, isInternet, splitPort } from './target-syntax'
+import { internetAddresses, isInternet, splitPort, withHostsAddress } from './target-syntax'
 
 export type PathArguments = {
   readonly source: string
@@ -42,7 +42,8 @@ type Named = {
 
 export function readEndpoints(cluster: Cluster, words: PathArguments): PathEndpoints {
   const notes: string[] = []
-  const { text, port } = splitPort(words.target)
+  const { text: host, port } = splitPort(words.target)
+  const text = withHostsAddress(host)
   const source = endOf(cluster, words.source, { words, isTarget: false, notes })
   const home = source.pod?.meta.namespace
   const named = endOf(cluster, text, { words, isTarget: true, notes, ...(home !== undefined && { home }) })

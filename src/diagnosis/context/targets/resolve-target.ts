@@ -21,7 +21,7 @@ import { type Service, serviceAddresses } from '#objects/model/service'
 import { workloadKey } from '#objects/model/workload'
 import { type PolicyEngine, policyEngines } from '../environment/policy-engines'
 import { badRequest, type FlagError, refuseEnd } from '../query-error'
-import { internetAddresses, isInternet, withSlashes } from './target-syntax'
+import { internetAddresses, isInternet, withHostsAddress, withSlashes } from './target-syntax'
 
 /** `family` is set when the endpoint was given as an address. */
 export type NamedEndpoint = { readonly name: string; readonly endpoint: Endpoint; readonly family?: Family }
@@ -64,7 +64,7 @@ export function parseTarget(given: string, setting: TargetOptions): PolicyTarget
     throw refuseEnd(setting, ` ${text === '' ? 'is empty; write one' : `${text} is not one`} of ${forms}`)
   }
   const [first = '', second = '', third = ''] = parts
-  if (parts.length === 1) return parseWord(text, setting)
+  if (parts.length === 1) return parseWord(setting.isTarget ? withHostsAddress(text) : text, setting)
   const isKindFirst = parts.length === 3 && kindOfAlias(first) === 'Service' && kindOfAlias(second) === undefined
   if (isKindFirst) return endOfKind(setting, { namespace: second, kind: first, name: third })
   if (parts.length === 3) return endOfKind(setting, { namespace: first, kind: second, name: third })
@@ -172,8 +172,7 @@ const maxNames = 8
 function otherMeaning({ nodes }: Cluster, name: string): string {
   const node = [...nodes.keys()].find((one) => one.toLowerCase() === name.toLowerCase())
   if (node !== undefined) return `; for a node, write node/${node}`
-  const isDns = name.includes('.') || name === 'localhost'
-  return isDns ? '; portolan path takes a DNS name as its TARGET' : ''
+  return name.includes('.') ? '; portolan path takes a DNS name as its TARGET' : ''
 }
 
 function nameOf({ meta }: Pod): string {

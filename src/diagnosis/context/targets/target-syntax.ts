@@ -1,5 +1,6 @@
 /** The parts of the target syntax that need no cluster: ports, protocols and `internet`. */
 import { parseIp } from '#base/ip'
+import { defaultHostsEntries, lookUpHosts } from '#network/dns/resolver/pod-hosts'
 import type { PathProtocol } from '#objects/model/path'
 import { badRequest } from '../query-error'
 
@@ -24,6 +25,11 @@ export function targetAndPort(
   const isValid = port === undefined || (/^\d+$/.test(port) ? Number(port) <= 65535 : /^[a-z0-9][-a-z0-9]*$/.test(port))
   if (!isValid) throw badRequest(`"${port}" is not a port number from 0 to 65535 or a port name`)
   return { text, port }
+}
+
+/** Returns the address for a name such as `localhost`. Every pod's /etc/hosts has those, so no client looks up a Service for them. */
+export function withHostsAddress(text: string): string {
+  return lookUpHosts(defaultHostsEntries, text, ['A', 'AAAA'])?.address ?? text
 }
 
 /** Rewrites `Deployment shop/web` and `shop/web[Deployment]`, as findings and matrices print them, to `shop/Deployment/web`. */
