@@ -32,6 +32,7 @@ async function importedMill(): Promise<Repository> {
   const mill = repositoryWith({
     ...Object.fromEntries(present.map((id) => [`apps/${id}.yaml`, manifestOf(id)])),
     'apps/service.yaml': siloService,
+    'apps/grinder-service.yaml': siloService.replaceAll('silo', 'grinder'),
     'policies/all.yaml': [
       defaultDeny,
       policy(
@@ -95,18 +96,29 @@ describe('a pull request that deletes', () => {
   test.each([
     { subject: 'one value of a list', ids: ['mill/sifter'], label: 'sifter' },
     { subject: 'every value of a list', ids: ['mill/sifter', 'mill/grinder'], label: 'grinder' },
-    { subject: 'a named workload with a label of its own', ids: ['mill/hopper'], label: 'front' },
+    { subject: 'the only client of a Service, with a label of its own,', ids: ['mill/hopper'], label: 'front' },
     { subject: 'all workloads with a label', ids: ['mill/chute', 'mill/belt'], label: 'back' },
     { subject: 'a client that a line selects in every namespace', ids: ['yard/gauge'], label: 'gauge' },
   ])('$subject fails until its command has taken the label out of the rules', async ({ ids, label }) => {
     const mill = await importedMill()
     for (const id of ids) mill.remove(`apps/${id}.yaml`)
+    if (ids.includes('mill/grinder')) mill.remove('apps/grinder-service.yaml')
     const failed = await checkChange(mill)
     expect(failed).toMatchObject({ code: 1, out: expect.stringContaining('any pod with its labels') })
     await runPrinted(mill, failed.out, 'remove --workload')
     expect(JSON.stringify(mill.tree())).not.toMatch(new RegExp(`\\b${label}\\b`))
     expect(workingCalls(mill)).toEqual(new Set(calls.filter((call) => !ids.some((id) => call.includes(id)))))
     expect(await checkChange(mill)).toMatchObject({ code: 0 })
+  })
+
+  test('one value of a list does not say that the other values lose their access', async () => {
+    const mill = await importedMill()
+    await mill.run('policy', 'remove', '--workload', 'mill/sifter', '.')
+    mill.remove('apps/mill/sifter.yaml')
+    const { out } = await checkChange(mill)
+    expect(out.replaceAll(/\s+/g, ' ')).toContain(
+      '(grinder, sifter) in namespace mill:8080, only for a removed workload',
+    )
   })
 
   test('a workload whose label still serves another one passes', async () => {
@@ -151,6 +163,38 @@ test.each([
   expect(workingCalls(mill, ids)).toEqual(new Set(renamed))
   expect(mill.read('portolan-access.txt')).not.toContain(former)
   expect(await checkChange(mill)).toMatchObject({ code: 0 })
+})
+
+test('a pull request that moves a workload away from a label that others have too gets one command', async () => {
+  const mill = await importedMill()
+  mill.write('apps/mill/chute.yaml', manifestOf('yard/chute'))
+  const failed = await checkChange(mill)
+  expect(failed.code).toBe(3)
+  await runPrinted(mill, failed.out, '--rename')
+  expect(workingCalls(mill, [...present, 'yard/chute'])).toEqual(new Set([...calls, 'yard/chute mill/silo']))
+  expect(await checkChange(mill)).toMatchObject({ code: 0 })
+})
+
+test('a pull request that moves a workload into an open namespace needs no line for its outside calls', async () => {
+  const mill = await importedMill()
+  mill.write('apps/mill/hopper.yaml', manifestOf('yard/hopper'))
+  await runPrinted(mill, (await checkChange(mill)).out, '--rename')
+  expect(await checkChange(mill)).toMatchObject({ code: 0 })
+})
+
+test('a review with a record also fails for a label that stays while the change adds another workload', async () => {
+  const mill = await importedMill()
+  const podOf = (name: string, address: string, port: number) => {
+    const workload = { kind: 'Deployment', name }
+    return { namespace: 'mill', name: `${name}-1`, address, workload, labels: labelsOf(`mill/${name}`), port }
+  }
+  const times = { firstSeen: '2027-01-01T00:00:00Z', lastSeen: '2027-01-08T00:00:00Z' }
+  const ends = { pod: podOf('silo', '10.244.1.1', 8080), peer: { kind: 'pod', ...podOf('belt', '10.244.1.2', 0) } }
+  const flow = { ...times, ...ends, hits: 900, protocol: 'TCP', decision: 'ALLOW', direction: 'INGRESS' }
+  mill.write('../flows.jsonl', `${JSON.stringify(flow)}\n`)
+  mill.write('apps/mill/sifter.yaml', manifestOf('mill/scale'))
+  const { code, out } = await mill.run('policy', 'review', '.', '-A', '--base', '../base', '--flows', '../flows.jsonl')
+  expect([code, out]).toEqual([1, expect.stringContaining('removes Deployment mill/sifter, and keeps its rules')])
 })
 
 describe('policy remove --workload', () => {

@@ -13,7 +13,7 @@ import { describeSelected } from '#policies/items/describe-selector'
 import { portsTitle, ruleTitle } from '#policies/items/rule-titles'
 import { demandOf } from '#policies/reach/pod-requirements'
 import type { Change } from './assess-change'
-import { staysAdmitted, wasAdmitted } from './kept-access'
+import { staysAdmitted, staysForOthers, wasAdmitted } from './kept-access'
 
 /** A rule at one end. The policies of the other end can still deny what it opens. */
 export type ChangedRule = {
@@ -33,9 +33,15 @@ export function changedRules(change: Change): readonly ChangedRule[] {
     ...next
       .filter(isChanged)
       .flatMap((policy) => rulesBeyond(policy, old, 'opens', (part) => wasAdmitted(change, part))),
-    ...old
-      .filter(isChanged)
-      .flatMap((policy) => rulesBeyond(policy, next, 'closes', (part) => staysAdmitted(change, part))),
+    ...old.filter(isChanged).flatMap((policy) =>
+      rulesBeyond(
+        policy,
+        next,
+        'closes',
+        (part) => staysAdmitted(change, part),
+        (part) => staysForOthers(change, part),
+      ),
+    ),
   ]
 }
 
@@ -45,6 +51,7 @@ function rulesBeyond(
   others: readonly CompiledPolicy[],
   effect: ChangedRule['effect'],
   isInOthers: (part: PeerOnPort) => boolean,
+  isOnlyOfRemoved: (part: PeerOnPort) => boolean = () => false,
 ): readonly ChangedRule[] {
   const opposite = effect === 'opens' ? 'closes' : 'opens'
   const name = printRef(policy.source.object)
@@ -60,13 +67,14 @@ function rulesBeyond(
     return {
       isDenial: rule.action === 'deny',
       peer: titleOfPeer(peer),
+      limit: same.every(({ written }) => isOnlyOfRemoved(written)) ? ', only for a removed workload' : '',
       ports: rule.ports === 'any' ? rule.ports : [...ports],
     }
   })
   const rules = grants.map(
-    ({ isDenial, peer, ports }): ChangedRule => ({
+    ({ isDenial, peer, ports, limit }): ChangedRule => ({
       effect: isDenial ? opposite : effect,
-      title: ruleTitle(policy, subject, peer, ports),
+      title: ruleTitle(policy, subject, peer, ports) + limit,
       policy: name,
     }),
   )

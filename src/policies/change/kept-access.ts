@@ -33,14 +33,32 @@ export function staysAdmitted(change: Change, part: PeerOnPort): boolean {
 
 /** True if a part of a rule of the base loses only workloads that are gone, such as one value of a list. */
 export function isOfEndedWorkload(change: Change, part: PeerOnPort): boolean {
+  const rules = rulesOfSides(change).base.rulesOf(part)
+  return rules.length > 0 && (restsOf(change, rules).length === 0 || staysForOthers(change, part))
+}
+
+/** True if the head admits all that a part of a rule of the base does for the workloads that remain, and there are some. */
+export function staysForOthers(change: Change, part: PeerOnPort): boolean {
   const { base, head } = rulesOfSides(change)
-  const rules = base.rulesOf(part)
-  const restOf = (end: AccessEnd): readonly AccessEnd[] =>
-    end.kind === 'pods' ? endedSelectorsOf(change).reduce(withoutEnded, [end]) : [end]
-  const rests = rules.flatMap((rule) =>
-    restOf(rule.client).flatMap((client) => restOf(rule.server).map((server) => ({ ...rule, client, server }))),
+  return head.contains(restsOf(change, base.rulesOf(part)))
+}
+
+function restsOf(change: Change, rules: readonly WrittenRule[]): readonly WrittenRule[] {
+  return rules.flatMap((rule) =>
+    restOf(change, rule.client).flatMap((client) =>
+      restOf(change, rule.server).map((server) => ({ ...rule, client, server })),
+    ),
   )
-  return rules.length > 0 && (rests.length === 0 || head.contains(rests))
+}
+
+/** True if a part of a rule of the base admits only clients that are gone. */
+export function hasOnlyEndedClients(change: Change, part: PeerOnPort): boolean {
+  const rules = rulesOfSides(change).base.rulesOf(part)
+  return rules.length > 0 && rules.every(({ client }) => restOf(change, client).length === 0)
+}
+
+function restOf(change: Change, end: AccessEnd): readonly AccessEnd[] {
+  return end.kind === 'pods' ? endedSelectorsOf(change).reduce(withoutEnded, [end]) : [end]
 }
 
 /** An end that lacks one of the labels stands for further pods too, and stays whole. */

@@ -1,15 +1,19 @@
 /** What becomes of the lines of the workloads that a change deletes, renames or moves. It needs no flows. */
 
+import { matchesGlob } from '#base/glob'
 import { memoize } from '#base/memoize'
 import type { KnownWorkload } from '#flows/directory'
 import { matchesSelector } from '#objects/model/selector'
 import type { SelectedPods } from '#policies/access/access'
+import type { Renaming } from '#policies/check/check-renamed'
+import { namespacesOfRow } from '#policies/check/reject-broken-files'
 import { workloadsOf } from '#policies/files/deployed-objects'
 import { idOfReplacement } from '#policies/items/replacements'
 import { printEnd } from '#policies/patterns/pattern'
 import { ownerOfPod, printOwner } from '#policies/record/pod-owners'
 import { labelsText } from '#policies/record/required-labels'
 import { selectorsOfRows, usedLabelsOf } from '#policies/source/former-workload'
+import type { PodsInput } from '#policies/source/match-pods'
 import { matchLine } from '#policies/source/match-pods'
 import { namedRowsOf } from '#policies/source/selected-workload'
 import { renamedRowsOf } from '#policies/source/workload-rows'
@@ -19,7 +23,8 @@ import { printRowSet } from '#policies/store/lines/row'
 import type { WorkloadEnd, WorkloadLine } from '#policies/store/lines/workload-line'
 import { isWordOf, keyOfWorkload } from '#policies/store/lines/workload-line'
 import { workloadsOfStore } from '#policies/store/relate-ends'
-import { storeOf } from '#policies/store/workspace'
+import type { Workspace } from '#policies/store/workspace'
+import { isConverted, storeOf } from '#policies/store/workspace'
 import type { Change } from './assess-change'
 import { changedWorkloads } from './changed-workloads'
 import { findLeftRows } from './left-rows'
@@ -32,6 +37,8 @@ export type RemovedWorkload = {
   /** A namespace whose access file has one of the lines. */
   readonly namespace: string
   readonly connections: readonly string[]
+  /** False if those lines select it only by labels. */
+  readonly isNamed: boolean
   /** The labels of its pods, if a command needs them to find its lines. */
   readonly oldLabels: string | undefined
   /** The workloads that the change adds in its namespace, or under its name. */
@@ -44,10 +51,8 @@ export const removedWorkloadsOf = memoize((change: Change): readonly RemovedWork
   const { head, after } = change
   const { added, removed } = changedWorkloads(change)
   if (removed.length === 0) return []
-  const rows = ownFilesOf(storeOf(head.workspace)).flatMap((file) => parseAccessOf(file).rows)
-  const stored = new Set(rows.flatMap(({ row }) => connectionsOfRow(row)))
   return removed.flatMap((workload) => {
-    const line = linesOf(head).find((one) => keyOfWorkload(one) === keyOfWorkload(workload))
+    const line = lineOf(head, workload)
     const heirs = workloadsOf(head.deployed).filter((other) => line !== undefined && isSelected(line, other))
     // The rules for its name still serve another workload, or this one under another kind.
     const isNameUsed = heirs.some((heir) => !added.includes(heir) || heir.name === workload.name)
@@ -58,13 +63,9 @@ export const removedWorkloadsOf = memoize((change: Change): readonly RemovedWork
     if (namespace === undefined) return []
     const candidates = added.filter((one) => one.namespace === workload.namespace || one.name === workload.name)
     const ownerOf = (one: KnownWorkload) => ownerOfPod(after.lasting.inventory, { ...one, workload: one })
-    const hasCopy = (row: Row, successor: WorkloadEnd): boolean => {
-      const named = namedRowsOf(input, row, { former, successor })
-      const copies = [row, ...named.rows].flatMap((own) => renamedRowsOf(own, former, successor))
-      return (
-        named.doubtful.length === 0 && copies.flatMap(connectionsOfRow).every((connection) => stored.has(connection))
-      )
-    }
+    const hasCopy = (row: Row, successor: WorkloadEnd): boolean =>
+      namedRowsOf(input, row, { former, successor }).doubtful.length === 0 &&
+      lackedCopiesOf(input, row, { former, successor }).length === 0
     const hasLines = (candidate: KnownWorkload): boolean =>
       head.decisions.acceptances.has(idOfReplacement({ former: ownerOf(workload), successor: ownerOf(candidate) })) ||
       left.every(({ row }) => hasCopy(row, endOf(change, candidate)))
@@ -75,18 +76,65 @@ export const removedWorkloadsOf = memoize((change: Change): readonly RemovedWork
       name: printEnd(former),
       namespace,
       connections: [...new Set(left.flatMap(({ part }) => connectionsOfRow(part)))],
-      oldLabels: oldLabelsOf(head, workload, line),
+      isNamed: left.some(({ word }) => isWordOf(former, word)),
+      oldLabels: oldLabelsOf(head, workload),
       candidates: candidates.map(nameOf),
       successor: successor && { name: nameOf(successor), hasLines: hasLines(successor) },
     }
   })
 })
 
-function oldLabelsOf(
-  { workspace }: ChangeSide,
+/** A workload whose name appears in another namespace. The names are those of a line. */
+export type MovedWorkload = { readonly former: string; readonly successor: string; readonly oldLabels?: string }
+
+/**
+ * The lines for a whole namespace, or for a label that others have too, stay in use and miss a workload that leaves.
+ * `lacked` are the connections that `--rename` would give it.
+ */
+export function findMove(
+  change: Change,
   workload: KnownWorkload,
-  line: WorkloadLine | undefined,
-): string | undefined {
+): { readonly move: MovedWorkload; readonly lacked: readonly string[] } | undefined {
+  const { head } = change
+  const moved = changedWorkloads(change).added.find(
+    ({ name, namespace }) => name === workload.name && namespace !== workload.namespace,
+  )
+  if (moved === undefined) return undefined
+  const renaming = { former: endOf(change, workload), successor: endOf(change, moved) }
+  const { input } = findLeftRows(change, head, workload, renaming.former)
+  const lacked = [...new Set(rowsOf(head.workspace).flatMap((row) => lackedCopiesOf(input, row, renaming)))]
+  if (lacked.length === 0) return undefined
+  const oldLabels = oldLabelsOf(head, workload)
+  const [former, successor] = [printEnd(renaming.former), printEnd(renaming.successor)]
+  return { move: { former, successor, ...(oldLabels && { oldLabels }) }, lacked }
+}
+
+/** Returns the connections of a row that the successor lacks. One between namespaces without lines needs none. */
+function lackedCopiesOf(input: PodsInput, row: Row, renaming: Renaming): readonly string[] {
+  const { workspace } = input
+  const hasLines = (glob: string): boolean =>
+    [...workspace.keys()].some((name) => matchesGlob(glob, name) && isConverted(workspace, name))
+  return [row, ...namedRowsOf(input, row, renaming).rows]
+    .flatMap((own) => renamedRowsOf(own, renaming.former, renaming.successor))
+    .filter((copy) => namespacesOfRow({ row: copy }).some(hasLines))
+    .flatMap(connectionsOfRow)
+    .filter((connection) => !storedConnectionsOf(workspace).has(connection))
+}
+
+const storedConnectionsOf = memoize(
+  (workspace: Workspace): ReadonlySet<string> => new Set(rowsOf(workspace).flatMap(connectionsOfRow)),
+)
+
+function rowsOf(workspace: Workspace): readonly Row[] {
+  return ownFilesOf(storeOf(workspace)).flatMap((file) => parseAccessOf(file).rows.map(({ row }) => row))
+}
+
+function lineOf(side: ChangeSide, workload: KnownWorkload): WorkloadLine | undefined {
+  return linesOf(side).find((line) => keyOfWorkload(line) === keyOfWorkload(workload))
+}
+
+function oldLabelsOf(side: ChangeSide, workload: KnownWorkload): string | undefined {
+  const [{ workspace }, line] = [side, lineOf(side, workload)]
   const isDecidedByLine = ({ pods }: SelectedPods): boolean => line !== undefined && matchLine(pods, line) !== 'maybe'
   if (line !== undefined && selectorsOfRows(workspace, workload.namespace).every(isDecidedByLine)) return undefined
   return labelsText(usedLabelsOf(workspace, workload, workload.selector)) || labelsText(workload.labels) || undefined

@@ -36,6 +36,7 @@ export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, dire
   const situations = items.map(({ facts: [situation] }) => situation)
   const removed = situations.filter((situation) => situation.kind === 'workload-removed')
   const open = situations.flatMap((situation) => (situation.kind === 'namespace-open' ? situation.namespaces : []))
+  const moves = situations.flatMap((situation) => (situation.kind === 'client-replaced' && situation.move) || [])
   const withoutLines = renamed.filter(({ hasLines }) => !hasLines)
   return [
     ...removed.flatMap(({ workload, candidates, oldLabels }) => [
@@ -50,6 +51,11 @@ export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, dire
         removeWorkloadCommand({ workload, oldLabels }, directory),
       ]),
     ]),
+    ...moves.flatMap((move) =>
+      commands('If moved', `This gives ${move.successor} the lines that select ${move.former}:`, [
+        compile(renameFlag(move) + oldLabelsFlag(move.oldLabels)),
+      ]),
+    ),
     ...commands(
       'Renamed',
       `The rules still match ${joinWithLimit(

@@ -14,7 +14,8 @@ import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owne
 import { judgeNeed } from '#policies/standing/judge-need'
 import { type Change, type Stage, statesToJudge } from '../assess-change'
 import { changedWorkloads } from '../changed-workloads'
-import { removedWorkloadsOf } from '../removed-workloads'
+import type { MovedWorkload } from '../removed-workloads'
+import { findMove, removedWorkloadsOf } from '../removed-workloads'
 import { riskItem } from '../risk-item'
 
 /**
@@ -25,6 +26,8 @@ export type ClientReplaced = {
   readonly kind: 'client-replaced'
   readonly lost: readonly string[]
   readonly replacements: readonly { readonly id: string; readonly successor: string }[]
+  /** Only without a record: the arguments of `policy compile --rename`, which gives it those connections. */
+  readonly move?: MovedWorkload
 }
 
 /** Lists the removed workloads of `namespace` whose likely successors lack their access. */
@@ -72,7 +75,9 @@ function replacedClientItemsIn(
             before.standingOf(need) === 'allowed' &&
             !successors.some((successor) => isAdmitted(need, successor)),
         )
-      const titles = lost.length > 0 ? lost.map(needTitle) : storedAccessLacked(after, former, successors)
+      const moved = isUnrecorded ? findMove(change, client) : undefined
+      const titles =
+        moved?.lacked ?? (lost.length > 0 ? lost.map(needTitle) : storedAccessLacked(after, former, successors))
       if (successors.length === 0 || titles.length === 0) return []
       // Only a review with a record and with objects takes the id of a replacement.
       const possible = view.context.hasObjects && !isUnrecorded ? possibleReplacements(after).map(idOfReplacement) : []
@@ -84,6 +89,7 @@ function replacedClientItemsIn(
         situation: {
           kind: 'client-replaced',
           lost: titles,
+          ...(moved && { move: moved.move }),
           replacements: successors
             .filter((successor) => possible.includes(idOfReplacement({ former, successor })))
             .map((successor) => ({ id: idOfReplacement({ former, successor }), successor: printOwner(successor) })),

@@ -11,6 +11,7 @@ import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { matchesPort } from '#network/policy/evaluate/port-match'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { type PeerOnPort, splitRule } from '#network/policy/rules/split-rules'
 import { selectedPods } from '#objects/model/cluster-index'
 import { keyOf } from '#objects/model/meta'
 import { type Pod, resolvePort } from '#objects/model/pod'
@@ -20,8 +21,10 @@ import type { Item } from '#policies/items/item'
 import { printOwner } from '#policies/record/pod-owners'
 import type { Change } from '../assess-change'
 import { rolledOut } from '../changed-access'
+import { changedWorkloads } from '../changed-workloads'
 import { onlyIn } from '../compare-sides'
 import { isolatingPolicies, portsOfOutside } from '../isolation'
+import { hasOnlyEndedClients } from '../kept-access'
 import { riskItem } from '../risk-item'
 import type { ChangeSide } from '../side'
 
@@ -45,14 +48,17 @@ export function closedPortItems(change: Change, namespace: string): readonly Ite
   const services = [...after.cluster.services.values()].filter(
     ({ meta }) => meta.namespace === namespace && !uninstalled.includes(keyOf(meta)),
   )
+  // A new workload can be the successor of a removed client, and then still needs the port.
+  const addsWorkloads = changedWorkloads(change).added.length > 0
+  const isEnded = (part: PeerOnPort): boolean => !addsWorkloads && hasOnlyEndedClients(change, part)
   const closed = services.flatMap((service) =>
     service.ports.flatMap((port) => {
-      const next = widestBackend(after, service, port, change.states.retired)
+      const next = widestBackend(after, service, port, { retired: change.states.retired })
       const isNew = !before.cluster.services.has(keyOf(service.meta))
       // A new Service is only a guess at the successor of a removed one, and can have other clients.
       if (next === undefined || (isNew && next.audience !== 'nobody')) return []
       const old = formerPortsOf(before, change.head, service, port).flatMap(
-        (one) => widestBackend(before, ...one) ?? [],
+        (one) => widestBackend(before, ...one, { isEnded }) ?? [],
       )
       return old.some((one) => rankOf(next) < rankOf(one))
         ? { ...next, name: `${keyOf(service.meta)}:${port.port}` }
@@ -99,23 +105,31 @@ function formerPortsOf(
 
 const rankOf = ({ audience }: Backend): number => audiences.indexOf(audience)
 
+/** True for a part of a rule whose clients end with the change. */
+type EndedPart = (part: PeerOnPort) => boolean
+
 /** The pods of a `retired` workload end with the change, so nobody needs to call them. */
 function widestBackend(
   index: PolicyIndex,
   service: Service,
   port: ServicePort,
-  retired?: ReadonlySet<string>,
+  { retired, isEnded = () => false }: { readonly retired?: ReadonlySet<string>; readonly isEnded?: EndedPart },
 ): Backend | undefined {
   const backends = onePerWorkload(index.cluster, selectedPods(index.cluster, service)).flatMap((pod) => {
     const targetPort = resolvePort(pod, port.targetPort)
     if (targetPort === undefined || retired?.has(printOwner(ownerOf(index.cluster, pod)))) return []
-    return { pod, targetPort, audience: audienceOf(index, pod, { protocol: port.protocol, port: targetPort }) }
+    return { pod, targetPort, audience: audienceOf(index, pod, { protocol: port.protocol, port: targetPort }, isEnded) }
   })
   return backends.sort((a, b) => rankOf(b) - rankOf(a))[0]
 }
 
 /** Any rule for the port lists a client, because the input can lack its pods. */
-function audienceOf(index: PolicyIndex, pod: Pod, at: Pick<ServicePort, 'protocol' | 'port'>): Audience {
+function audienceOf(
+  index: PolicyIndex,
+  pod: Pod,
+  at: Pick<ServicePort, 'protocol' | 'port'>,
+  isEnded: EndedPart,
+): Audience {
   const endpoint = { kind: 'pod', pod } as const
   if (isolatingPolicies(index, endpoint, 'ingress').length === 0) return 'everyone'
   const ranges = portsOfOutside(index, endpoint, 'ingress').get(at.protocol) ?? []
@@ -123,8 +137,11 @@ function audienceOf(index: PolicyIndex, pod: Pod, at: Pick<ServicePort, 'protoco
   const subject = classOf(index, endpoint)
   const names = index.semantics.portNames?.('ingress', subject) ?? subject.ports
   const hasRule = policiesSelecting(index, 'ingress', subject).rules.some(
-    ({ rule: { action, ports } }) =>
-      action !== 'deny' && (ports === 'any' || ports.some((match) => matchesPort(match, at, names))),
+    ({ policy, rule }) =>
+      rule.action !== 'deny' &&
+      splitRule({ policy, rule }).some(
+        (part) => (part.port === undefined || matchesPort(part.port, at, names)) && !isEnded(part),
+      ),
   )
   return hasRule ? 'listed' : 'nobody'
 }

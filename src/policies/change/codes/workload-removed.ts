@@ -26,11 +26,11 @@ export type RenamedWorkload = {
   readonly oldLabels?: string
 }
 
-/** With a record, `client-replaced` asks about a workload that may have been renamed. */
+/** With a record, `client-replaced` asks about a workload that lines name, and that may have been renamed. */
 export function removedWorkloadItems(change: Change, isUnrecorded: boolean): readonly ListedItem<WorkloadRemoved>[] {
   return removedWorkloadsOf(change).flatMap((removed) => {
     const { workload, name, namespace, connections, candidates, successor, oldLabels } = removed
-    if (successor !== undefined || (candidates.length > 0 && !isUnrecorded)) return []
+    if (successor !== undefined || (candidates.length > 0 && !isUnrecorded && removed.isNamed)) return []
     const items = riskItem<WorkloadRemoved>(viewOf(change.after.lasting, namespace), {
       kind: 'open',
       meaning: `removed ${printOwner(workload)}`,
