@@ -165,6 +165,34 @@ test.each([
   expect(await checkChange(mill)).toMatchObject({ code: 0 })
 })
 
+test('a pull request that renames a workload and keeps its labels needs no command', async () => {
+  const mill = await importedMill()
+  mill.write('apps/mill/sifter.yaml', manifestOf('mill/sifter').replace('name: sifter', 'name: sieve'))
+  const { code, out } = await checkChange(mill)
+  expect([code, out.replaceAll(/\s+/g, ' ')]).toEqual([0, expect.stringContaining('access under a new name')])
+  expect(out).not.toContain('portolan policy')
+})
+
+test('the later removal of a renamed workload closes only its own value of a list', async () => {
+  const mill = await importedMill()
+  mill.write('apps/mill/sifter.yaml', manifestOf('mill/sieve'))
+  await mill.run('policy', 'compile', '.', '--rename', 'mill/sifter=mill/sieve', '--old-labels', 'app=sifter,tier=back')
+  mill.merge()
+  expect(await mill.run('policy', 'remove', '--workload', 'mill/sifter', '.')).toMatchObject({ code: 0 })
+  expect((await checkChange(mill)).out.replaceAll(/\s+/g, ' ')).toContain('only for a removed workload')
+})
+
+test('the command for a new service with an outside call settles its pull request', async () => {
+  const mill = await importedMill()
+  mill.write(
+    'apps/mill/scale.yaml',
+    manifestOf('mill/scale', 'env: [{name: PAY_URL, value: "https://pay.example.org"}]'),
+  )
+  const [, command] = /^To allow[\s\S]*?portolan (policy .*)$/m.exec((await checkChange(mill)).out)
+  await mill.run(...command.split(' '))
+  expect(await checkChange(mill)).toMatchObject({ code: 0 })
+})
+
 test('a pull request that moves a workload away from a label that others have too gets one command', async () => {
   const mill = await importedMill()
   mill.write('apps/mill/chute.yaml', manifestOf('yard/chute'))

@@ -1,10 +1,10 @@
 /** Finds what the lines have for a workload that a change deletes. It is what `policy remove --workload` takes out of them. */
 
 import { memoize, once } from '#base/memoize'
-import type { KnownWorkload } from '#flows/directory'
 import { workloadsOf } from '#policies/files/deployed-objects'
 import { knownObjectsOf } from '#policies/plans/known-objects'
 import { printOwner } from '#policies/record/pod-owners'
+import type { LabeledWorkload } from '#policies/source/former-workload'
 import { withFormerPods } from '#policies/source/former-workload'
 import type { KnownPods, PodsInput } from '#policies/source/match-pods'
 import { findWorkloadLines } from '#policies/source/match-pods'
@@ -33,7 +33,7 @@ type LeftPart = {
 export function findLeftRows(
   change: Change,
   { workspace }: ChangeSide,
-  workload: KnownWorkload,
+  workload: LabeledWorkload,
   end: WorkloadEnd,
 ): { readonly input: PodsInput; readonly parts: readonly LeftPart[] } {
   const input = withFormerPods({ workspace, cluster: () => podsAfter(change) }, workload)

@@ -1,6 +1,8 @@
 /** What becomes of the lines of the workloads that a change deletes, renames or moves. It needs no flows. */
 
+import { distinctValues } from '#base/distinct-values'
 import { matchesGlob } from '#base/glob'
+import { sortedJson } from '#base/json'
 import { memoize } from '#base/memoize'
 import type { KnownWorkload } from '#flows/directory'
 import { matchesSelector } from '#objects/model/selector'
@@ -12,6 +14,7 @@ import { idOfReplacement } from '#policies/items/replacements'
 import { printEnd } from '#policies/patterns/pattern'
 import { ownerOfPod, printOwner } from '#policies/record/pod-owners'
 import { labelsText } from '#policies/record/required-labels'
+import type { LabeledWorkload } from '#policies/source/former-workload'
 import { selectorsOfRows, usedLabelsOf } from '#policies/source/former-workload'
 import type { PodsInput } from '#policies/source/match-pods'
 import { matchLine } from '#policies/source/match-pods'
@@ -84,7 +87,20 @@ export const removedWorkloadsOf = memoize((change: Change): readonly RemovedWork
   })
 })
 
-/** A workload whose name appears in another namespace. The names are those of a line. */
+/** Returns the workloads that only get another name, in a namespace with lines. No line has the old one, so nothing is left to do. */
+export function unnamedRenamesOf(change: Change): readonly MovedWorkload[] {
+  const { added, removed } = changedWorkloads(change)
+  const { head } = change
+  return removed.flatMap((workload) => {
+    const { namespace, labels } = workload
+    const twin = added.find((one) => one.namespace === namespace && sortedJson(one.labels) === sortedJson(labels))
+    return twin === undefined || !isConverted(head.workspace, namespace) || lineOf(change.base, workload) !== undefined
+      ? []
+      : { former: printEnd(endOf(change, workload)), successor: printEnd(endOf(change, twin)) }
+  })
+}
+
+/** A workload that gets another name or namespace. The names are those of a line. */
 export type MovedWorkload = { readonly former: string; readonly successor: string; readonly oldLabels?: string }
 
 /**
@@ -141,17 +157,20 @@ function oldLabelsOf(side: ChangeSide, workload: KnownWorkload): string | undefi
 }
 
 /** Returns the selectors of the base's lines that end with a workload, and that match none after the change. */
-export const endedSelectorsOf = memoize((change: Change): readonly SelectedPods[] => [
-  ...endedSelectorsOfNames(change),
-  ...changedWorkloads(change)
+export const endedSelectorsOf = memoize((change: Change): readonly SelectedPods[] => {
+  const lines = endedLinesOf(change)
+  // The manifest of a renamed workload went with an earlier change.
+  const ofLines = lines.map((line) => ({ ...line, labels: line.selectors[0]?.pods.matchLabels ?? {} }))
+  const selected = [...changedWorkloads(change).removed, ...ofLines]
     // The pods of an unread source can have the same labels.
-    .removed.filter((workload) => !change.head.unread.some(({ namespace }) => namespace === workload.namespace))
+    .filter((workload) => !change.head.unread.some(({ namespace }) => namespace === workload.namespace))
     .flatMap((workload) => findLeftRows(change, change.base, workload, endOf(change, workload)).parts)
-    .flatMap(({ word: { end }, isCertain }) => (isCertain && end?.kind === 'pods' ? end : [])),
-])
+    .flatMap(({ word: { end }, isCertain }) => (isCertain && end?.kind === 'pods' ? end : []))
+  return distinctValues([...lines.flatMap(({ selectors }) => selectors), ...selected])
+})
 
-/** Returns those of the `workload` lines that the change deletes. */
-function endedSelectorsOfNames(change: Change): readonly SelectedPods[] {
+/** Returns the `workload` lines that the change deletes, and that match no workload after it. */
+function endedLinesOf(change: Change): readonly WorkloadLine[] {
   const { base, head, after, states } = change
   const kept = new Set(linesOf(head).map(keyOfWorkload))
   const removed = new Set(changedWorkloads(change).removed.map(keyOfWorkload))
@@ -164,9 +183,7 @@ function endedSelectorsOfNames(change: Change): readonly SelectedPods[] {
     )
     // Its absence proves nothing if the input lacks the workloads of its namespace.
     const isListed = owners.length > 0 && !head.unread.some(({ namespace }) => namespace === line.namespace)
-    return kept.has(keyOfWorkload(line)) || isRunning || !(isListed || removed.has(keyOfWorkload(line)))
-      ? []
-      : line.selectors
+    return kept.has(keyOfWorkload(line)) || isRunning || !(isListed || removed.has(keyOfWorkload(line))) ? [] : line
   })
 }
 
@@ -179,7 +196,7 @@ function isSelected(line: WorkloadLine, { namespace, labels }: Pick<KnownWorkloa
 }
 
 /** It has the kind only if another workload has the same name. */
-function endOf({ base, head }: Change, { namespace, name, kind }: KnownWorkload): WorkloadEnd {
+function endOf({ base, head }: Change, { namespace, name, kind }: LabeledWorkload): WorkloadEnd {
   const hasNamesake = [base, head]
     .flatMap(({ deployed }) => workloadsOf(deployed))
     .some((other) => other.namespace === namespace && other.name === name && other.kind !== kind)

@@ -65,7 +65,9 @@ export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, dire
       renameFlagsOf(withoutLines).map(compile),
     ),
     ...layOutRemovalsAfterRollout(
-      renamed.flatMap(({ former, hasLines, oldLabels }) => (hasLines ? { workload: former, oldLabels } : [])),
+      renamed.flatMap(({ former, hasLines, isSettled, oldLabels }) =>
+        hasLines && !isSettled ? { workload: former, oldLabels } : [],
+      ),
       directory,
     ),
     ...commands(

@@ -42,7 +42,9 @@ export function layOutDeclaredRepair(
     ...(workloads.length === 0 ? [] : ['Any other call of a new workload will fail.']),
   ]
   const flags = ids.map((id) => ` --allow ${id}`).join('')
-  const commands = (linePlace === undefined ? undefined : allowCommandsOf(repairs, linePlace)) ?? [command + flags]
+  // Only a review stores what a wider rule needs besides its line, such as the name that it is for.
+  const isExact = linePlace !== undefined && wide.length === 0
+  const commands = (isExact ? allowCommandsOf(repairs, linePlace) : undefined) ?? [command + flags]
   return [{ kind: 'commands', label: 'To allow', intro: sentences.join(' '), commands }]
 }
 

@@ -4,7 +4,7 @@ import { viewOf } from '#policies/assessment/namespace-view'
 import type { ListedItem } from '#policies/items/item'
 import { printOwner } from '#policies/record/pod-owners'
 import type { Change } from '../assess-change'
-import { removedWorkloadsOf } from '../removed-workloads'
+import { removedWorkloadsOf, unnamedRenamesOf } from '../removed-workloads'
 import { riskItem } from '../risk-item'
 
 /** The names are those of a line. */
@@ -23,6 +23,8 @@ export type RenamedWorkload = {
   readonly former: string
   readonly successor: string
   readonly hasLines: boolean
+  /** Set if the lines select both by the same labels, and have neither name. No command is needed then. */
+  readonly isSettled?: true
   readonly oldLabels?: string
 }
 
@@ -43,9 +45,11 @@ export function removedWorkloadItems(change: Change, isUnrecorded: boolean): rea
 }
 
 export function renamedWorkloadsOf(change: Change): readonly RenamedWorkload[] {
-  return removedWorkloadsOf(change).flatMap(({ name, successor, oldLabels }) =>
+  const withRules = removedWorkloadsOf(change).flatMap(({ name, successor, oldLabels }) =>
     successor === undefined
       ? []
       : { former: name, successor: successor.name, hasLines: successor.hasLines, ...(oldLabels && { oldLabels }) },
   )
+  const settled = unnamedRenamesOf(change).filter(({ former }) => !withRules.some((one) => one.former === former))
+  return [...withRules, ...settled.map((one): RenamedWorkload => ({ ...one, hasLines: true, isSettled: true }))]
 }
