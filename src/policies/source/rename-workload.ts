@@ -31,7 +31,7 @@ import { changedLinesOf } from './set-lines'
 import { renamedRowsOf, withAddedLines, withRenamedField, withRenamedGuarantees } from './workload-rows'
 
 /** `oldLabels` are those of the old pods, if the user has given them. */
-export type TypedRenaming = Renaming & { readonly oldLabels?: Labels | undefined }
+type TypedRenaming = Renaming & { readonly oldLabels?: Labels | undefined }
 
 export function renameWorkloads(
   given: Workspace,
