@@ -80,7 +80,7 @@ test('a workload alone also gets the peers of its rules that have no pod yet', a
   const { code, out } = await run(objects, 'shop/db')
   expect(code).toBe(0)
   expect(out).toMatch(
-    /^shop\/api +TCP 5432\n.*no pod in the input.*^reports\/\* .*5432 .*NetworkPolicy shop\/reports$/ms,
+    /^shop\/api +TCP 5432\n.*no pod in the input.*^reports\/\* +TCP 5432 .*NetworkPolicy shop\/reports$/ms,
   )
   const { absentPeers } = await reachIn(objects, 'shop/db')
   expect(absentPeers.ingress.map(({ peer }) => peer)).toEqual(['*/role=backup', 'reports/*'])

@@ -3,10 +3,11 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { allConnectionsLabel } from '#network/policy/connection-text'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import type { AccessEnd } from '#policies/access/access'
+import type { AccessEnd, AccessPort } from '#policies/access/access'
 import { accessOf, editablePoliciesIn, type RuleAccess } from '#policies/access/access-of'
-import { printAccessEnd, printAccessPorts } from '#policies/access/access-text'
+import { printAccessEnd } from '#policies/access/access-text'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { type Population, presentOwnersOf } from './population'
 import { selects } from './selects'
@@ -14,6 +15,7 @@ import { selects } from './selects'
 export type AbsentPeer = {
   /** Its selectors, as `NAMESPACE/LABELS`. */
   readonly peer: string
+  /** In the form of a path's ports, such as `TCP 80,443; UDP 53`. A named port keeps its name. */
   readonly ports: string
   /** Each is the path of a rule, with its policy. */
   readonly rules: readonly string[]
@@ -40,9 +42,21 @@ export function findAbsentPeers(
   )
   return [...groupBy(absent, (access) => printAccessEnd(access[peerEnd]))].map(([peer, same]) => ({
     peer,
-    ports: printAccessPorts(same.flatMap(({ ports }) => ports)),
+    ports: printPortsByProtocol(same.flatMap(({ ports }) => ports)),
     rules: [...new Set(same.map(({ rulePath, policy }) => `${rulePath} of ${printRef(policy)}`))],
   }))
+}
+
+function printPortsByProtocol(ports: readonly AccessPort[]): string {
+  const limited = ports.filter((port) => port.kind !== 'all')
+  if (limited.length < ports.length) return allConnectionsLabel
+  const print = (port: (typeof limited)[number]): string => {
+    if (port.kind === 'named') return port.name
+    return port.from === port.to ? String(port.from) : `${port.from}-${port.to}`
+  }
+  return [...groupBy(limited, ({ protocol }) => protocol)]
+    .map(([protocol, same]) => `${protocol} ${[...new Set(same.map(print))].join()}`)
+    .join('; ')
 }
 
 /** The lists of a workload leave out cluster DNS, and an input often lacks its pods. */
