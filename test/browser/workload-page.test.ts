@@ -162,7 +162,7 @@ test('an answer does not override a denial that a colleague has added since, unt
   await textOf(summary(page)).toContain('No file changes')
   expect(readTree(directory)).toEqual(blocked)
 
-  await page.goto(new URL('/access?workload=shop/db', page.url()).href)
+  await link(page, 'Decide it on the page of shop/db').click()
   await button(page, 'Allow edge/proxy → shop/db:5432').click()
   await button(dialog(page), 'Allow').click()
   await link(page, 'Review and write files').click()

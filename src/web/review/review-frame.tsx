@@ -1,12 +1,15 @@
 /** What Overview, Review and Access share: the wait for the review, its errors, and the decisions that are not checked yet. */
 import { RefreshCw } from 'lucide-react'
 import type { ReactNode } from 'react'
+import { Link, useLocation } from 'wouter'
 import { pluralize } from '#base/text'
+import type { Connection } from '#query/inbox/access/access-change'
 import { pendingOf, stepsOf, withAllChecked, withoutDecisions, withoutRefusal } from '#query/inbox/review-session'
 import { useServer } from '../api/use-server'
 import { ConfirmButton } from '../parts/confirm-button'
 import { printTime, timeZone } from '../parts/format'
 import { ErrorState, Loading, Notice } from '../parts/states'
+import { useUrl } from '../shell/use-url'
 import { FileLoader } from './file-loader'
 import { ContradictionQuestion, ResumeOffer, SavingNotice } from './saved-answers'
 import { useSession } from './session-store'
@@ -97,13 +100,30 @@ export function RefusalNotices(): ReactNode {
   const [{ refused }, store] = useSession()
   return refused.map((refusal) => (
     <Notice key={refusal.decision.id} tone="bad">
-      <b>{refusal.decision.title}</b> was refused, and your other decisions are kept:{' '}
-      <span className="refusal-message">{refusal.message}</span>{' '}
-      <button type="button" className="link" onClick={() => store.update((one) => withoutRefusal(one, refusal))}>
-        Dismiss
-      </button>
+      Your decision about <b>{refusal.decision.title}</b> was refused, and your other decisions are kept:{' '}
+      <span className="refusal-message">{refusal.message}</span>
+      <div className="row wrap">
+        {refusal.decision.change && <DecideAgainLink connection={refusal.decision.change} />}
+        <button type="button" className="link" onClick={() => store.update((one) => withoutRefusal(one, refusal))}>
+          Dismiss
+        </button>
+      </div>
     </Notice>
   ))
+}
+
+/** A refused answer is asked again. A change that was made on Access has no question, so its notice leads back there. */
+function DecideAgainLink({ connection: { client, server } }: { readonly connection: Connection }): ReactNode {
+  const { link } = useUrl()
+  const [location] = useLocation()
+  const workloads = useScreen().data?.workloadChoices ?? []
+  const workload = [server, client].find((end) => workloads.some(({ name }) => name === end))
+  if (workload === undefined || location === '/access') return null
+  return (
+    <Link className="link" href={link('/access', { workload, under: 'files' })}>
+      Decide it on the page of {workload}
+    </Link>
+  )
 }
 
 export function FilesNotice(): ReactNode {
