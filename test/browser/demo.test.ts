@@ -341,7 +341,7 @@ test('a row keeps the answer of a double click when one key answers the rest of 
 
 test('the Policies page opens on the blocked connection, leads to its question, and fits a phone', async () => {
   const { page } = await open(`${demo.url}/policy`, { viewport: { width: 390, height: 800 } })
-  await textOf(page.locator('.summary')).toMatch(/^1 of 12 namespaces enforced\s+1 connection is blocked/)
+  await textOf(page.locator('.summary')).toMatch(/^1 of 12 namespaces with default deny\s+1 connection is blocked/)
   await textOf(page.getByRole('region', { name: 'Blocked now' })).toMatch(
     /analytics\/report → shop\/db:5432.*shop\/db-access.*Decide in Review/s,
   )

@@ -82,7 +82,7 @@ export function CardShape({
 }: CardProps): ReactNode {
   const Icon = card.role ? roleIcons[card.role] : (workloadIcons.get(card.detail) ?? kindIcons[card.kind])
   const name = card.namespace === null ? card.name : `${card.namespace}/${card.name}`
-  const label = `${name}, ${card.detail}${isEnforced ? ', default deny is enforced' : ''}${card.failure === undefined ? '' : failureTexts[card.failure]}`
+  const label = `${name}, ${card.detail}${isEnforced ? ', has a default deny' : ''}${card.failure === undefined ? '' : failureTexts[card.failure]}`
   return (
     <g
       className={`card ${card.kind === 'group' ? 'bundle' : card.kind} ${card.role ?? ''} ${isNeighbor ? 'neighbor' : ''} ${state}`}
@@ -136,7 +136,7 @@ export function GroupShape({ namespace, box, isEnforced }: GroupProps): ReactNod
           y={-7}
           size={18}
           role="img"
-          aria-label={`${namespace} enforces default deny`}
+          aria-label={`${namespace} has a default deny`}
         />
       )}
     </g>

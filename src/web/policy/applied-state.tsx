@@ -82,7 +82,7 @@ function Headline({ review }: { readonly review: AppliedReview }): ReactNode {
   return (
     <div className={`summary ${toneOf(review)}`} role="status">
       <h2>
-        {enforced.length} of {plural(namespaces.length, 'namespace')} enforced
+        {enforced.length} of {plural(namespaces.length, 'namespace')} with default deny
       </h2>
       {blocked.length === 0 ? 'No connection is' : pluralize(blocked.length, 'connection is', 'connections are')}{' '}
       blocked. {trials.length > 0 && `${pluralize(trials.length, 'trial is', 'trials are')} running. `}

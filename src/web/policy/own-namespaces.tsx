@@ -30,12 +30,16 @@ export function OwnNamespaces(): ReactNode {
 }
 
 function AppliedStatus({ namespace }: { readonly namespace: AppliedReview['namespaces'][number] }): ReactNode {
-  const { enforced, isOnTrial, recordedSince } = namespace
+  const { enforced, enforcement, isOnTrial, recordedSince } = namespace
   if (isOnTrial) return <span className="badge warn">On trial</span>
   if (enforced.length > 0)
     return (
       <>
-        <span className="badge good">Enforced</span>
+        {enforcement?.answer === 'yes' ? (
+          <span className="badge good">Enforced</span>
+        ) : (
+          <span className="badge warn">Applied</span>
+        )}
         {enforced.length === 1 && <span className="muted"> {enforced[0]} only</span>}
       </>
     )
