@@ -16,7 +16,7 @@ import { whyUnwritable } from './choose-patterns'
 import { declaredCallsOf } from './declared-calls'
 import { addressesOfCluster, platformLineOf, workloadFinderOf } from './describe-cluster'
 import { permitsOfPattern } from './permits-of-pattern'
-import { findSelectedWorkloads, workloadPodsOf } from './selected-workloads'
+import { findSelectedWorkloads, findUnrelatedWorkloads, workloadPodsOf } from './selected-workloads'
 import { convertNamespaces } from './store-access'
 
 import { storedLinesOf } from './stored-lines'
@@ -38,6 +38,7 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
       platformOf: (namespace) => platformLineOf(viewOf(assessment, namespace)),
       findWorkloads: workloadFinderOf(assessment),
       findSelected: (pods) => findSelectedWorkloads(assessment, pods),
+      findUnrelated: (line) => findUnrelatedWorkloads(assessment, line),
       pods: () => workloadPodsOf(inventory),
       labelsOfNamespace: (namespace) => labelsOfNamespace(assessment, namespace),
       declaredCallsOf: (namespace) => declaredCallsOf(assessment, namespace),

@@ -44,12 +44,20 @@ import type { LinesOutcome, LineWarning } from './lines-report'
 import { emptyReport, reportOf, warningsOfWrite } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { verdictOf } from './lines-setting'
+import { rejectSharedEnds } from './reject-shared-lines'
 import { resolveTypedLines } from './resolve-lines'
 import type { NamespaceWrite } from './write-lines'
 import { warningsOfCopies, withCurrentCopies, writeLines } from './write-lines'
 
-/** It throws a `QueryError` for a bad line, and for a rule of which it cannot tell whether a person has added it. */
-export function compileSource(given: Workspace, setting: LinesSetting, { storesRemovals = true } = {}): LinesOutcome {
+/**
+ * It throws a `QueryError` for a bad line, and for a rule of which it cannot tell whether a person has added it.
+ * With `hasOnlyCopies`, each new line repeats the other end of a line that the files had.
+ */
+export function compileSource(
+  given: Workspace,
+  setting: LinesSetting,
+  { storesRemovals = true, hasOnlyCopies = false } = {},
+): LinesOutcome {
   const completed = completePlatforms(given, setting)
   rejectBrokenFiles(completed, [...completed.keys()])
   const older = olderNamespacesAmong(completed, completed.keys())
@@ -72,6 +80,7 @@ export function compileSource(given: Workspace, setting: LinesSetting, { storesR
   if (refused.length > 0)
     return { report: { ...emptyReport, status: 'not-ready', conflicts: refused }, edited: editedSince(given, given) }
   rejectOpenedDenials(defined, workspace)
+  if (!hasOnlyCopies) rejectSharedEnds(workspace, patterns, setting)
   const verdict = verdictOf(setting, workspace, { kind: 'directory', added: patterns, denied: typedDenialsOf(defined) })
   const warnings = [
     ...resolved.warnings,

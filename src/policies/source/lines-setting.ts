@@ -37,6 +37,8 @@ export type KnownCluster = ObjectFacts & {
   readonly findWorkloads: WorkloadFinder
   /** Returns the workloads that have a pod with these labels. */
   readonly findSelected: (pods: SelectedPods) => readonly SelectedWorkload[]
+  /** Returns the other applications that the selectors of a line match, as `NAMESPACE/NAME`. */
+  readonly findUnrelated: (line: WorkloadLine) => readonly string[]
   /** Returns the running pods and the pod templates, without those on the host network. */
   readonly pods: () => readonly WorkloadPod[]
   /** Returns undefined if the input lacks the Namespace object. */

@@ -31,6 +31,7 @@ import { emptyReport } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import type { PodsInput } from './match-pods'
 import { findWorkloadLines, podsInputOf } from './match-pods'
+import { rejectSharedRemoval } from './reject-shared-lines'
 import { compiledWorkspaceOf } from './reject-uncompiled'
 import { resolutionOf, resolveArguments } from './resolve-lines'
 import type { RowSet } from './selected-connection'
@@ -113,6 +114,7 @@ export function removeWorkload(
   const before = compiledWorkspaceOf(given, setting)
   const input = withOldLabels(podsInputOf(before, setting), end, oldLabels, 'Deployment')
   const lines = requireFormerLines(input, end)
+  rejectSharedRemoval(before, lines, setting)
   const edits = ownFilesOf(storeOf(before)).map((file) => withoutWorkload(input, file, { end, lines }))
   // No later choice can restore the calls of a workload that is gone, so they need no `ask` lines.
   const { report, workspace, isRefused } = compileEdits(before, edits, setting, false)

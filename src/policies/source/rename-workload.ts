@@ -42,7 +42,7 @@ export function renameWorkloads(
   const input = renamings.reduce(withOldPods, podsInputOf(compiled, setting))
   const typed = renamings.reduce((workspace, renaming) => withSuccessor(input, workspace, renaming), compiled)
   const doubts = renamings.flatMap((renaming) => doubtsOfRenaming(input, renaming))
-  const { report, edited } = compileSource(typed, setting)
+  const { report, edited } = compileSource(typed, setting, { hasOnlyCopies: true })
   // The compiler writes no rule that violates a guarantee, and then the typed lines must not be stored either.
   if (edited.workspace === typed && report.status === 'not-ready') return { report, edited: editedSince(given, given) }
   return {

@@ -24,6 +24,7 @@ import type { LinesOutcome, LinesReport } from './lines-report'
 import { reportOf, warningsOfWrite } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { verdictOf } from './lines-setting'
+import { rejectSharedEnds } from './reject-shared-lines'
 import { resolutionOf, resolveArguments } from './resolve-lines'
 import type { LinesChoice } from './type-row'
 import { withdrawLines } from './withdraw-lines'
@@ -45,6 +46,7 @@ export function setLines(given: Workspace, typed: LinesChoice, setting: LinesSet
       ? allowLines(converted, choice, namespaces, setting)
       : withdrawLines(converted, choice, namespaces, setting)
   const workspace = withCurrentCopies(change.workspace, namespaces)
+  if (verb !== 'none') rejectSharedEnds(workspace, [pattern], setting)
   const kind = verb === 'allow' ? 'allowed' : 'blocked'
   const address = addressOf(typed.pattern.server)
   const changed = changedLinesOf(converted, workspace)

@@ -98,7 +98,7 @@ function wordConnection(conflict: ConnectionConflict): string {
       return wordWrongEnd(conflict)
     case 'still-works':
       return conflict.way === undefined
-        ? `${conflict.example.join(' → ')} is a part of ${title}, and the policies admit it.`
+        ? `${conflict.example.join(' → ')} is a part of ${title}, and the policies admit it. portolan policy eval names their rules.`
         : `${title} must fail, but ${conflict.example.join(' can call ')} by ${conflict.way}. To close that way, ${forwardingFix}.`
     case 'way-fails':
       return wordFailingWay(conflict)
