@@ -49,6 +49,16 @@ describe('policy allow', () => {
 })
 
 describe('policy block', () => {
+  test('stores its denial when it takes a port out of a stated line, and policy remove stores none', async () => {
+    const shop = await closedSource()
+    await shop.allow('shop/web', 'shop/api:8080,9090,9091')
+    await shop.block('shop/web', 'shop/api:8080', '--reason', 'incident')
+    await shop.run('policy', 'remove', 'shop/web', 'shop/api:9090', './policies')
+    expect(linesWithVerb(shop.read(ofShop), 'deny')).toEqual(['deny shop/web -> shop/api:8080'])
+    expect(shop.read(ofShop)).toContain('reason="incident"')
+    expect(shop.read(ofShop)).toContain('allow shop/web -> shop/api:9091\n')
+  })
+
   test('deletes the rules at both ends, and the review keeps the connection blocked', async () => {
     const shop = await closedSource()
     expect(await shop.block('shop/api', 'pay/gateway:8443')).toMatchObject({ code: 0, err: '' })

@@ -42,11 +42,11 @@ export function withdrawLines(
 ): LinesEdit {
   const row = rowOfPattern('deny', pattern, fieldsOf({ date: setting.today, reason }))
   const typed = withRow(given, namespaces, row, setting)
-  const denialsIn = (namespace: string): readonly AccessLine[] => {
-    const { rows } = parseAccessOf(convertedNamespaceOf(typed, namespace).file)
+  const denialsIn = (files: Workspace, namespace: string): readonly AccessLine[] => {
+    const { rows } = parseAccessOf(convertedNamespaceOf(files, namespace).file)
     return rows.find(({ text }) => text === printRow(row))?.lines ?? []
   }
-  const denials = denialsIn(namespaces[0] ?? '')
+  const denials = denialsIn(typed, namespaces[0] ?? '')
   for (const namespace of namespaces)
     rejectDnsCut(convertedNamespaceOf(typed, namespace).target.platform, pattern, denials)
   const context = contextOfStore(storeOf(typed))
@@ -66,7 +66,8 @@ export function withdrawLines(
   }
   const changes = namespaces.map((namespace) => {
     const { lines: stored, target } = convertedNamespaceOf(narrowed, namespace)
-    const own = denialsIn(namespace)
+    // Its place tells the new denial from an equal one, and narrowing a line moves those below it.
+    const own = denialsIn(narrowed, namespace)
     const removed = joinLines([stored]).filter(isInside)
     // One decision can have several lines, such as one for its Service, and one for the lookup of its name.
     const ids = new Set(removed.map(({ id }) => id))
