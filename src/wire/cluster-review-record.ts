@@ -34,9 +34,9 @@ export const Decision = Type.Object(
     ),
     sawLines: Type.Optional(
       Type.String({
-        maxLength: 100,
+        maxLength: 1000,
         description:
-          'The linesDigest of its screen. After a change of the lines, a decision that overrides one is refused.',
+          'The linesDigest of its screen. A decision that overrides a line which has changed since is refused.',
       }),
     ),
   },

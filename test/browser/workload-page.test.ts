@@ -142,6 +142,21 @@ test('the keyboard alone blocks one caller and allows another, and the files are
   expect(await canConnect(directory, 'edge/proxy -> shop/db:5432')).toBe(true)
 })
 
+test('a Block outlasts the line that a colleague adds for another client', async () => {
+  const directory = copyOfClosed()
+  const run = (...words: string[]) => runWords(['policy', ...words, directory, '--from', 'samples/review/cluster.yaml'])
+  const page = await openPage(directory, '/access?workload=shop/db')
+  await button(page, 'Block shop/api → shop/db:5432').click()
+  await button(dialog(page), 'Block').click()
+  await run('allow', 'edge/proxy', 'shop/db:5432')
+  await textOf(table(page, 'Ingress')).toContain('edge/proxy')
+  await link(page, 'Review and write files').click()
+  await button(page, 'Write files').click()
+  await textOf(summary(page)).toContain('Wrote')
+  expect(await canConnect(directory, 'shop/api -> shop/db:5432')).toBe(false)
+  expect(await canConnect(directory, 'edge/proxy -> shop/db:5432')).toBe(true)
+})
+
 test('an answer does not override a denial that a colleague has added since, until the user decides again', async () => {
   const directory = copyOfClosed()
   const page = await openPage(directory, '/access?workload=shop/db')
@@ -164,6 +179,7 @@ test('an answer does not override a denial that a colleague has added since, unt
 
   await link(page, 'Decide it on the page of shop/db').click()
   await button(page, 'Allow edge/proxy → shop/db:5432').click()
+  await textOf(dialog(page)).toContain('This overrides “deny edge/proxy → shop/db:5432” (incident 17).')
   await button(dialog(page), 'Allow').click()
   await link(page, 'Review and write files').click()
   await button(page, 'Write files').click()

@@ -97,7 +97,10 @@ async function play(steps: readonly Step[]): Promise<void> {
       return void Object.assign(run.tabs[at], { linesDigest: screen.linesDigest, saw: linesOf(cluster) })
     const { reason } = request.rounds[refusal.round][refusal.index]
     const refused = answers.find(({ number }) => number === reason)
-    expect(refused.saw, `${refusal.message}, although the files are as the user saw them`).not.toEqual(linesOf(cluster))
+    const [seen, present] = [refused.saw, linesOf(cluster)].map((lines) =>
+      lines.filter((one) => one.includes(refused.client)),
+    )
+    expect(seen, `${refusal.message}, although its lines are as the user saw them`).not.toEqual(present)
     await update(at, (session) => withRefusal(session, refusal))
     expect(keptOf(at).session.refused.map(({ decision }) => decision.reason)).toContain(reason)
     answers = answers.filter((one) => one !== refused)
@@ -126,7 +129,7 @@ async function play(steps: readonly Step[]): Promise<void> {
       const { saw } = written.findLast(({ client }) => line.includes(client)) ?? { saw: [] }
       // Only its reason differs if the line is still there.
       const isKept = after.some((one) => one.split(' |')[0] === line.split(' |')[0])
-      if (!isKept) expect(saw.map((one) => one.split(' |')[0])).toContain(line.split(' |')[0])
+      if (!isKept) expect(saw).toContain(line)
     }
     for (const client of clients) {
       const { action } = written.findLast((one) => one.client === client) ?? {}

@@ -1,5 +1,6 @@
-/** Keeps an answer from overriding a line that was added to the files after the user gave it, as by a colleague. */
+/** Keeps an answer from overriding a line that was added to the files or changed after the user gave it, as by a colleague. */
 
+import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
 import { accessIn } from '#policies/access/access'
@@ -8,20 +9,40 @@ import { mayOverlap } from '#policies/access/overlap'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { digestOf } from '#policies/store/item-id'
 
-/** The lines of the files before any answer. */
-export type GivenLines = { readonly lines: readonly AccessLine[]; readonly digest: string }
+/** The lines of the files before any answer. `digest` lists the digests of their groups, which `groupDigests` has by number. */
+export type GivenLines = {
+  readonly lines: readonly AccessLine[]
+  readonly groupDigests: ReadonlyMap<number, string>
+  readonly digest: string
+}
 
 /** `sawLines` is the digest of the given lines at the time of the answer. Without it, the answer is about today's. */
 type DatedAnswer = { readonly sawLines?: string | undefined }
 
+/**
+ * Each answer carries its digest, so that cannot list thousands of lines. A line counts as seen while its group is unchanged.
+ * A change of another line therefore refuses an answer about it once in this many cases.
+ */
+const groupCount = 128
+
 export function givenLinesOf(withoutAnswers: ClusterReview): GivenLines {
   const lines = decidedLinesOf(withoutAnswers)
-  return { lines, digest: digestOf(lines.map(keyOfLine)) }
+  const groupDigests = new Map(
+    [...groupBy(lines, groupOf)].map(([group, same]) => [
+      group,
+      digestOf(same.map((line) => `${keyOfLine(line)} ${line.reason ?? ''}`)).slice(0, 6),
+    ]),
+  )
+  return { lines, groupDigests, digest: ['lines', ...[...groupDigests.values()].sort()].join(' ') }
+}
+
+function groupOf(line: AccessLine): number {
+  return Number.parseInt(digestOf([keyOfLine(line)]), 16) % groupCount
 }
 
 /**
- * Returns `decide`, which now also throws a `QueryError` if an answer from before a change of the files deletes one of
- * their lines, or opens a part of a denial. Answers that do neither still apply. `earlier` has the previous rounds.
+ * Returns `decide`, which now also throws a `QueryError` if an answer deletes a line, or opens a part of a denial,
+ * that the files have gained or changed since. `earlier` has the previous rounds.
  */
 export function guardUnseenLines<Decision extends DatedAnswer, Reviews extends readonly [ClusterReview, ...unknown[]]>(
   given: GivenLines,
@@ -29,19 +50,32 @@ export function guardUnseenLines<Decision extends DatedAnswer, Reviews extends r
   decide: (decisions: readonly Decision[]) => Reviews,
 ): (decisions: readonly Decision[]) => Reviews {
   return (decisions) => {
-    const older = decisions.filter(({ sawLines = given.digest }) => sawLines !== given.digest)
-    if (older.length === 0) return decide(decisions)
-    const reviews = decide(older)
-    const overridden = findOverridden(given.lines, earlier, reviews[0])
-    if (overridden.length > 0)
-      throw badRequest(
-        `the access file has changed since you decided, and this would override ${joinWithLimit([...new Set(overridden.map(quote))], 3)}. If you still want that, decide it again`,
-      )
-    return older.length === decisions.length ? reviews : decide(decisions)
+    const byDigest = groupBy(decisions, ({ sawLines = given.digest }) => sawLines)
+    const checked = [...byDigest].flatMap(([sawLines, same]) => {
+      if (sawLines === given.digest) return []
+      const reviews = decide(same)
+      rejectOverridden(unseenLinesOf(given, sawLines), earlier, reviews[0])
+      return [reviews]
+    })
+    return (byDigest.size === 1 ? checked[0] : undefined) ?? decide(decisions)
   }
 }
 
-function findOverridden(
+function unseenLinesOf({ lines, groupDigests }: GivenLines, sawLines: string): readonly AccessLine[] {
+  const seen = new Set<string | undefined>(sawLines.split(' '))
+  return lines.filter((line) => !seen.has(groupDigests.get(groupOf(line))))
+}
+
+function rejectOverridden(unseen: readonly AccessLine[], before: ClusterReview, after: ClusterReview): void {
+  const overridden = findOverridden(unseen, before, after)
+  if (overridden.length > 0)
+    throw badRequest(
+      `the access file has changed since you decided, and this would override ${quoteLines(overridden)}. If you still want that, decide it again`,
+    )
+}
+
+/** Returns those of the `given` lines that `after` has lost, and the denials of which it opens a part. */
+export function findOverridden(
   given: readonly AccessLine[],
   before: ClusterReview,
   after: ClusterReview,
@@ -58,12 +92,16 @@ function findOverridden(
 }
 
 /** A wait is a question, whose own digest shows a change. The platform's lines are nobody's decision. */
-function decidedLinesOf({ outcome }: ClusterReview): readonly AccessLine[] {
+export function decidedLinesOf({ outcome }: ClusterReview): readonly AccessLine[] {
   return outcome.assessment.decisions.access.lines.filter(({ verb, by }) => verb !== 'wait' && by !== 'platform')
 }
 
 function keyOfLine({ verb, id }: AccessLine): string {
   return `${verb} ${id}`
+}
+
+export function quoteLines(lines: readonly AccessLine[]): string {
+  return joinWithLimit([...new Set(lines.map(quote))], 3)
 }
 
 function quote({ verb, id, title = id, reason }: AccessLine): string {

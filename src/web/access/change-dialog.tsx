@@ -38,11 +38,11 @@ export const actionLabels = { allow: 'Allow', block: 'Block', remove: 'Remove', 
 const actionWords = {
   allow: { help: 'The connection will work. Portolan writes its rules at both ends.', done: 'Allowed' },
   block: {
-    help: 'The connection will fail. Portolan stores a denial, so reviews do not ask about it again.',
+    help: 'Portolan takes the connection out of its rules, and stores a denial, so that reviews do not ask about it again.',
     done: 'Blocked',
   },
   remove: {
-    help: 'The connection will fail. Portolan takes it out of the policies, and a review can ask about it again.',
+    help: 'Portolan takes the connection out of its rules, and a review can ask about it again.',
     done: 'Removed',
   },
   unblock: {

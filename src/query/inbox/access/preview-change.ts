@@ -4,6 +4,8 @@ import { groupBy } from '#base/group-by'
 import { compareText, joinWithLimit } from '#base/text'
 import { printDay } from '#flows/instant'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
+import { accessIn } from '#policies/access/access'
+import { mayOverlap } from '#policies/access/overlap'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { overlapsNeed } from '#policies/decisions/stated-patterns'
@@ -20,6 +22,7 @@ import { type ClusterReview, shownReportsOf } from '#policies/review/review-clus
 import { counted, firstLines } from '#policies/words/phrases'
 import { isBlocking } from '#wire/review-sections'
 import type { Refusal } from '../prove-session'
+import { decidedLinesOf, findOverridden, quoteLines } from '../seen-lines'
 import type { AccessAction, Connection } from './access-change'
 import { connectionOf, wordDeclarations, wordPorts } from './list-rows'
 
@@ -65,7 +68,11 @@ export function previewChange(
     files: [...after.paths].flatMap(([namespace, paths]) =>
       [...paths].map((path) => viewOf(after.outcome.assessment, namespace).root + path),
     ),
-    warnings: [...wordShortfall(after, question), ...wordNewQuestions(before, after)],
+    warnings: [
+      ...wordOtherLines(before, after, question),
+      ...wordShortfall(after, question),
+      ...wordNewQuestions(before, after),
+    ],
   }
 }
 
@@ -78,6 +85,20 @@ function wordTraffic(needs: readonly Need[]): readonly string[] {
     ...(failed > 0 ? [`${counted(failed, 'attempt has', 'attempts have')} failed.`] : []),
     ...wordDeclarations(needs),
   ]
+}
+
+/** The page of a workload does not show every line that a change replaces, or every denial of a connection. */
+function wordOtherLines(before: ClusterReview, after: ClusterReview, { action }: ChangeQuestion): readonly string[] {
+  const overridden = findOverridden(decidedLinesOf(before), before, after)
+  if (action !== 'unblock') {
+    const deliberate = overridden.filter(({ verb, reason }) => verb === 'deny' || reason !== undefined)
+    return deliberate.length === 0 ? [] : [`This overrides ${quoteLines(deliberate)}.`]
+  }
+  const lifted = overridden.flatMap(accessIn)
+  const staying = decidedLinesOf(after).filter(
+    (line) => line.verb === 'deny' && accessIn(line).some((denied) => lifted.some((one) => mayOverlap(denied, one))),
+  )
+  return staying.length === 0 ? [] : [`The connection stays blocked by ${quoteLines(staying)}.`]
 }
 
 /** Says if the files do not end up doing what the user has chosen. */
