@@ -157,6 +157,15 @@ test('a Block outlasts the line that a colleague adds for another client', async
   expect(await canConnect(directory, 'edge/proxy -> shop/db:5432')).toBe(true)
 })
 
+test('Unblock names a wider denial that stays', async () => {
+  const directory = copyOfClosed()
+  const block = ['policy', 'block', 'shop/web', 'shop/db', directory, '--reason', 'all ports']
+  await runWords([...block, '--from', 'samples/review/cluster.yaml'])
+  const page = await openPage(directory, '/access?workload=shop/db')
+  await button(page, 'Unblock shop/web → shop/db:5432').click()
+  await textOf(dialog(page)).toMatch(/stays blocked by “deny shop\/web → shop\/db.*” \(all ports\)/)
+})
+
 test('an answer does not override a denial that a colleague has added since, until the user decides again', async () => {
   const directory = copyOfClosed()
   const page = await openPage(directory, '/access?workload=shop/db')
