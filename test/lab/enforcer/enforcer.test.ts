@@ -135,6 +135,14 @@ describeLab('the enforcer of the lab', () => {
       await enforcer.settle()
     }
 
+    async function runPrintedApply(text: string): Promise<void> {
+      const [, words] = /^ +portolan (policy apply .*)/m.exec(text) ?? []
+      expect(words, text).toBeDefined()
+      const { code, out, err } = await runWords([...words.split(' '), '--yes', '--wait', '0s'])
+      expect(code, out + err).toBe(0)
+      await enforcer.settle()
+    }
+
     beforeAll(async () => {
       // Portolan writes the kind only for a plugin that has it. This pod shows one, and our enforcer does its work.
       const image = 'registry.k8s.io/networking/kube-network-policies:v1.1.1-npa-v1alpha2'
@@ -153,7 +161,7 @@ describeLab('the enforcer of the lab', () => {
       const decide = async (...flags: string[]) => {
         const { out, err } = await portolan('review', directory, '--context', 'lab', ...flags)
         expect(err).toBe('')
-        await runPrinted(out)
+        await runPrintedApply(out)
         return openInBothFamilies()
       }
       const guarantee = '* -> shop/server'
