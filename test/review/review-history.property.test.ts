@@ -30,8 +30,12 @@ function advance(history: History, name: string): void {
 
 function allowEverything(history: History): void {
   let review = history.review()
-  for (let round = 0; round < 3 && !review.isReady; round++)
-    review = history.review({ allow: review.blocking.map(({ id }) => id) })
+  for (let round = 0; round < 3 && !review.isReady; round++) {
+    const allow = review.blocking.flatMap(({ id, code }) => (code === 'files-conflict' ? [] : id))
+    // A deleted policy has no choice, and its item says to compile.
+    if (allow.length === 0) history.compile()
+    review = history.review({ allow })
+  }
   expect(review.blocking).toEqual([])
   history.apply()
 }

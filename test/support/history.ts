@@ -4,9 +4,12 @@ import { createContext } from '#diagnosis/context/context'
 import { emptyDirectory } from '#flows/directory'
 import { flowsFileReader } from '#flows/file/read-flows-file'
 import { parseCluster } from '#objects/manifests/parse-cluster'
+import { knownObjectsOf } from '#policies/plans/known-objects'
 import { queryReviewer } from '#policies/review/review-cluster'
 import { findStoppingTraffic } from '#policies/review/stopping-traffic'
+import { compileSource } from '#policies/source/compile-source'
 import { homeFileOf, storedInputOf } from '#policies/store/decision-store'
+import type { Workspace } from '#policies/store/workspace'
 import { allows, type End, type Pod, parsePolicies } from './plain-network-policy'
 
 export const servers = ['shop/web', 'shop/api', 'data/db']
@@ -117,21 +120,40 @@ export class History {
   }
 
   /** Runs `policy review -A`, and keeps what it writes. */
-  review(choices = {}) {
-    const context = createContext({ cluster: parseCluster(this.objects()).value })
-    const input = {
+  private input() {
+    return {
       files: new Map(this.files),
       ...storedInputOf({ home: { path: 'portolan-decisions.txt', ...this.decisions } }),
       rendering: { doubts: [], isOnly: false },
     }
+  }
+
+  private store(workspace: Workspace): void {
+    this.files = workspace.get('shop').files
+    const { text, access } = homeFileOf(workspace.get('shop'))
+    this.decisions = { text, access }
+  }
+
+  /** Does what `policy compile` does. */
+  compile(): void {
+    const { workspace, outcome } = this.reviewCluster({})
+    const objects = knownObjectsOf(() => outcome.assessment)
+    this.store(compileSource(workspace, { today: '2026-01-01', objects, commandOf: () => '' }).edited.workspace)
+  }
+
+  private reviewCluster(choices: object) {
+    const context = createContext({ cluster: parseCluster(this.objects()).value })
+    const input = this.input()
     const query = queryReviewer(context, { start: closedNamespaces, inputOf: () => input }, emptyDirectory)
     const lines = this.rows.slice(this.flows.length).map((row) => `${JSON.stringify(row)}\n`)
     this.flows.push(...flowsFileReader('flows').add(lines.join('')))
     query.add(this.flows)
-    const { reports, workspace, outcome } = query.finish([])(choices)
-    this.files = workspace.get('shop').files
-    const { text, access } = homeFileOf(workspace.get('shop'))
-    this.decisions = { text, access }
+    return query.finish([])(choices)
+  }
+
+  review(choices = {}) {
+    const { reports, workspace, outcome } = this.reviewCluster(choices)
+    this.store(workspace)
     const results = reports.filter(({ affectsStatus }) => affectsStatus)
     return {
       isReady: results.every(({ status }) => status === 'ready'),
