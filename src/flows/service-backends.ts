@@ -1,4 +1,6 @@
 /** Finds a Service's backend pods and the target port of a connection. */
+import { getOrAdd } from '#base/get-or-add'
+import { memoize } from '#base/memoize'
 import { labelsMatchSelector } from '#objects/model/meta'
 import type { DirectoryIndex, KnownPod, KnownPort, KnownService, KnownServicePort } from './directory'
 import type { Labels } from './ip-owner'
@@ -35,6 +37,15 @@ export function endpointsAtServicePort(
 
 /** Returns one pod per distinct label set, preferring running pods and falling back to terminated ones. */
 export function backendsOf(index: DirectoryIndex, namespace: string, selector: Labels): readonly KnownPod[] {
+  return getOrAdd(knownBackends(index)(selector), namespace, () => findBackends(index, namespace, selector))
+}
+
+/** Each client of a Service asks for its backends. */
+const knownBackends = memoize((_index: DirectoryIndex) =>
+  memoize((_selector: Labels) => new Map<string, readonly KnownPod[]>()),
+)
+
+function findBackends(index: DirectoryIndex, namespace: string, selector: Labels): readonly KnownPod[] {
   const selected = (index.podsByNamespace.get(namespace) ?? []).filter(({ labels }) =>
     labelsMatchSelector(selector, labels),
   )

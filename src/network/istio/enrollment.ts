@@ -53,10 +53,10 @@ export function statesOfMesh({ present, later }: Mesh): readonly Cluster[] {
   return [...new Set([present, ...later])]
 }
 
-function enrollsPods(cluster: Cluster): boolean {
+const enrollsPods = memoize((cluster: Cluster): boolean => {
   const pods = [...cluster.pods.values(), ...nextPodsOf(cluster).values()]
   return pods.some((pod) => isEnrolled(membershipOf(cluster, pod)))
-}
+})
 
 /** Returns nothing for an end that is not a pod of the pod network. */
 export function enrolledPodsOf(mesh: Mesh, { endpoint, workload }: MeshEnd): readonly EnrolledPod[] {
