@@ -46,8 +46,8 @@ import type { Tree } from './pair-trees'
 import { proveEdits, refusal } from './prove-edits'
 import { findRemedies } from './remedies/find-remedies'
 import { renderNamespace } from './render-namespace'
+import { saveFiles } from './save-files'
 import { isFile, type Piece, type TraceOptions, tracePolicies } from './trace-policies'
-import { writeEdits } from './write-edits'
 
 /** The input of one namespace's review. `pathOf` turns a key of `files` into a path, and `pieces` is empty for a plain directory. */
 export type OpenedNamespace = NamespaceInput & {
@@ -173,7 +173,7 @@ export async function openPolicies(
     async write(edited) {
       const { edits, read } = await prepareWrite(edited, 'edited')
       if (edits.size === 0) return
-      writeEdits(given, { edits, read, root: opened.repository.root })
+      saveFiles(given, { edits, read, root: opened.repository.root })
       const directories = new Set([...read.keys()].map((path) => dirname(path)))
       removeLeftovers([...directories].filter(opened.boundary.contains))
     },

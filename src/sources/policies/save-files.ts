@@ -6,7 +6,7 @@ import { dirname, relative } from '#system/paths'
 /** `edits` has the new texts and `read` those that the review has read, each by its absolute path. */
 type Write = { readonly edits: PolicyFiles; readonly read: PolicyFiles; readonly root: string }
 
-export function writeEdits(directory: string, { edits, read, root }: Write): void {
+export function saveFiles(directory: string, { edits, read, root }: Write): void {
   writeFiles(directory, new Map([...edits].map(([path, text]) => [relative(directory, path), text])), () => {
     rejectOtherWriters([...read.keys(), ...edits.keys()].map((path) => dirname(path)))
     rejectChangedFiles(root, read, [...edits.keys()])
