@@ -3,7 +3,7 @@
 import { getOrAdd } from '#base/get-or-add'
 import { addToGroup } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { idOfPeer, matchPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction, PeerMatch } from '#network/policy/rules/policy-rule'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { podInUnknownNamespace } from './candidate-pods'
@@ -37,7 +37,7 @@ function peersOfPod(population: Population, direction: Direction, { of }: Member
   return rules.flatMap(({ peers }) => (peers === 'any' ? [] : peers.flatMap((peer) => ownersAt(population, peer))))
 }
 
-const matching = memoize((_population: Population) => new Map<number | PeerMatch, readonly PodOwner[]>())
+const matching = memoize((_population: Population) => new Map<number, readonly PodOwner[]>())
 
 const ownersByNamespace = memoize(({ inventory }: Population) => {
   const found = new Map<string, PodOwner[]>()
@@ -47,7 +47,7 @@ const ownersByNamespace = memoize(({ inventory }: Population) => {
 
 function ownersAt(population: Population, peer: PeerMatch): readonly PodOwner[] {
   const { policyIndex, inventory, podsOf } = population
-  return getOrAdd(matching(population), policyIndex.peerIds.get(peer) ?? peer, () => {
+  return getOrAdd(matching(population), idOfPeer(policyIndex, peer), () => {
     const demand = demandOf(peer)
     if (demand === 'none') return []
     const named =

@@ -36,13 +36,12 @@ import {
 } from './denials'
 import { explainPair, localityBetween } from './explain-pair'
 import { type AuditDestination, type AuditEndpoint, localAuditEndpoint, peerDestinations } from './flow-endpoints'
-import { missingLabelReason, type PoliciesNeedingLabels, policiesNeedingLabels } from './missing-labels'
+import { missingLabelReason } from './missing-labels'
 
 export type FlowEvaluator = {
   readonly policyIndex: PolicyIndex
   readonly index: DirectoryIndex
   readonly ends: EndpointPool
-  readonly blind: readonly PoliciesNeedingLabels[]
   readonly localEndpoints: (AuditEndpoint | null | undefined)[]
   readonly places: (readonly AuditDestination[] | undefined)[]
   /** Caches Service destinations by peer, port, protocol and direction. */
@@ -66,7 +65,6 @@ export function createFlowEvaluator(
     policyIndex,
     index,
     ends,
-    blind: policiesNeedingLabels(policyIndex),
     localEndpoints: [],
     places: [],
     placesAtPort: new Map(),
@@ -322,7 +320,7 @@ function evaluatePair(evaluator: FlowEvaluator, pair: EndpointPair, visits?: 'on
   const { source, target, protocol, port } = pair
   evaluator.evaluated.egress.add(source.of)
   evaluator.evaluated.ingress.add(target.of)
-  const doubt = evaluator.blind.length === 0 ? undefined : missingLabelReason(evaluator.blind, source, target)
+  const doubt = missingLabelReason(evaluator.policyIndex, source, target)
   if (doubt !== undefined) {
     return createCachedDenial({ kind: 'unknown', reason: 'labels', sentence: doubt })
   }

@@ -10,17 +10,17 @@ import { calicoLabels } from '#objects/model/calico'
 import type { AuditEndpoint } from './flow-endpoints'
 
 /** `namespace` is empty for a cluster-wide policy. */
-export type PoliciesNeedingLabels = { readonly namespace: string; readonly sentence: string }
+type PoliciesNeedingLabels = { readonly namespace: string; readonly sentence: string }
 
-export function policiesNeedingLabels({ cluster, semantics }: PolicyIndex): readonly PoliciesNeedingLabels[] {
-  return [...cluster.networkPolicies.values(), ...semantics.ownPolicies(cluster).values()].flatMap((policy) => {
+const policiesNeedingLabels = memoize(({ cluster, semantics }: PolicyIndex): readonly PoliciesNeedingLabels[] =>
+  [...cluster.networkPolicies.values(), ...semantics.ownPolicies(cluster).values()].flatMap((policy) => {
     const key = unkeptKeysOf(policy)[0]
     if (key === undefined) return []
     const { kind, namespace, name } = policy.meta
     const sentence = `${kind} ${namespace === '' ? '' : `${namespace}/`}${name} selects by ${key}, which flows do not keep`
     return [{ namespace, sentence }]
-  })
-}
+  }),
+)
 
 const unkeptKeysOf = memoize((policy: object): readonly string[] => [...selectorKeysIn(policy)].filter(isNotKept))
 
@@ -48,7 +48,7 @@ function addKeysOfField(keys: Set<string>, field: string, value: unknown): void 
 
 /** Explains why the verdict is unknown if a policy selects on labels that flows do not store. */
 export function missingLabelReason(
-  blind: readonly PoliciesNeedingLabels[],
+  policyIndex: PolicyIndex,
   source: AuditEndpoint,
   target: AuditEndpoint,
 ): string | undefined {
@@ -56,7 +56,7 @@ export function missingLabelReason(
   if (!isPartial(source) && !isPartial(target)) return undefined
   const concerns = ({ namespace }: PoliciesNeedingLabels): boolean =>
     namespace === '' || namespace === source.namespace || namespace === target.namespace
-  return blind.find(concerns)?.sentence
+  return policiesNeedingLabels(policyIndex).find(concerns)?.sentence
 }
 
 /** A namespace that is missing from the input could have any labels besides its name. */

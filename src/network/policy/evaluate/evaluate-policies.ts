@@ -1,5 +1,7 @@
 /** Evaluates one connection: the decision, the deciding rule and the changes that would reverse it. */
+
 import { type Family, familyOf } from '#base/ip'
+import { once } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { resolvePort } from '#objects/model/pod'
 import { isHeadless, type ServicePort } from '#objects/model/service'
@@ -104,11 +106,15 @@ function answerDirection(
   const { deciding, ...evaluated } = ofRequest ?? explained
   const closestRule =
     explained.decision === 'denied' && rules.length === 0 ? closestRuleOf(policyIndex, directionRules, at) : undefined
+  const others = once(() => explainUnmatchedPolicies(policyIndex, directionRules, { at, rules }))
   return {
     ...evaluated,
     ...(closestRule && { closestRule }),
     rules: rules.map((rule) => reportRule(rule, deciding.has(rule.rule), direction)),
-    others: explainUnmatchedPolicies(policyIndex, directionRules, { at, rules }),
+    // It has an entry for every policy of the cluster, which few callers print.
+    get others() {
+      return others()
+    },
   }
 }
 

@@ -18,7 +18,7 @@ export type IndexedRule = {
   /** Set if the rule has a further condition, so a matching peer is not enough for it to apply. */
   readonly isConditional: boolean
   readonly peers: 'any' | readonly PeerMatch[]
-  readonly numbers: readonly (number | undefined)[]
+  readonly numbers: readonly number[]
 }
 
 /**
@@ -44,6 +44,10 @@ export type PolicyCache = {
   readonly subjects: Readonly<Record<Direction, (SubjectPolicies | undefined)[]>>
   /** Each set of policies that selects an endpoint, keyed by the indexes of its members. */
   readonly policySets: Map<string, SubjectPolicies>
+  /** A peer or a rule gets its ID when it is first evaluated. Peers that match the same endpoints share one. */
+  readonly peerIds: Map<PeerMatch, number>
+  readonly peerIdsByText: Map<string, number>
+  readonly ruleIds: Map<PolicyRule, number>
   /** Whether each policy peer matches each endpoint group, by class ID and peer ID: 0 not computed, 1 no, 2 yes, 3 maybe. */
   readonly peerMatches: Uint8Array[]
   /** The decisions for all ports, indexed by the class IDs of both endpoints. Not used between a node and its own pods. */
@@ -64,9 +68,5 @@ export type PolicyIndex = {
   /** The groups of equivalent endpoints, indexed by ID. Grows as endpoints are classified. */
   readonly classes: EndpointClass[]
   readonly atoms: Readonly<Record<Family, AddressSegments>>
-  /** Peers that match the same endpoints share an ID. */
-  readonly peerIds: ReadonlyMap<PeerMatch, number>
-  readonly peerCount: number
-  readonly ruleIds: ReadonlyMap<PolicyRule, number>
   readonly memory: PolicyCache
 }

@@ -12,8 +12,9 @@ import type {
 import { candidatePeers } from './candidate-peers'
 import { candidatePolicies, candidateRules } from './candidates'
 import type { EndpointClass, Locality } from './endpoint'
+import { textOfPeer } from './peer-text'
 import { mayContainPods } from './pod-address-space'
-import type { IndexedRule, PolicyIndex, SubjectPolicies } from './policy-index'
+import type { IndexedRule, PolicyCache, PolicyIndex, SubjectPolicies } from './policy-index'
 import type { DirectionRules, Lookups, MatchedRule } from './semantics'
 
 export type DirectionEndpoints = {
@@ -101,16 +102,26 @@ export function matchSubjects({ semantics }: PolicyIndex, { subjects }: PolicyRu
 }
 
 function numberRule(
-  { peerIds, ruleIds }: PolicyIndex,
+  policyIndex: PolicyIndex,
   policy: CompiledPolicy,
   rule: PolicyRule,
   applies: MatchCertainty,
 ): IndexedRule {
   const { peers, ports, notPorts, condition } = rule
-  const numbers = peers === 'any' ? [] : peers.map((peer) => peerIds.get(peer))
+  const numbers = peers === 'any' ? [] : peers.map((peer) => idOfPeer(policyIndex, peer))
   const usesNames = notPorts !== undefined || (ports !== 'any' && ports.some(({ kind }) => kind === 'named'))
   const isConditional = applies === 'maybe' || condition !== undefined
-  return { policy, rule, id: ruleIds.get(rule) ?? -1, peers, numbers, usesNames, isConditional }
+  const { ruleIds } = policyIndex.memory
+  return { policy, rule, id: getOrAdd(ruleIds, rule, () => ruleIds.size), peers, numbers, usesNames, isConditional }
+}
+
+/** Peers that match the same endpoints have the same ID. */
+export function idOfPeer({ memory: { peerIds, peerIdsByText } }: PolicyIndex, peer: PeerMatch): number {
+  const known = peerIds.get(peer)
+  if (known !== undefined) return known
+  const id = getOrAdd(peerIdsByText, textOfPeer(peer), () => peerIdsByText.size)
+  peerIds.set(peer, id)
+  return id
 }
 
 const anyPeer: Pick<MatchedRule, 'peers' | 'isCertain'> = { peers: [], isCertain: true }
@@ -149,26 +160,35 @@ const answers: readonly (MatchCertainty | undefined)[] = [undefined, 'no', 'yes'
 const noMatch = 1
 
 export function matchPeer(policyIndex: PolicyIndex, peer: PeerMatch, of: EndpointClass): MatchCertainty {
-  const number = policyIndex.peerIds.get(peer)
-  if (number === undefined) return matchInCluster(policyIndex, peer, of)
-  policyIndex.memory.peerMatches[of.id] ??= new Uint8Array(policyIndex.peerCount)
-  const row = policyIndex.memory.peerMatches[of.id]
-  const known = answers[row?.[number] ?? 0]
+  const id = idOfPeer(policyIndex, peer)
+  const known = answers[policyIndex.memory.peerMatches[of.id]?.[id] ?? 0]
   if (known !== undefined) return known
   const match = matchInCluster(policyIndex, peer, of)
-  if (row !== undefined) row[number] = answers.indexOf(match)
+  rowWithPeer(policyIndex.memory, of, id)[id] = answers.indexOf(match)
   return match
+}
+
+/** Room for half as many peers again keeps a row from being copied for each new one. */
+function rowWithPeer({ peerMatches, peerIdsByText }: PolicyCache, of: EndpointClass, id: number): Uint8Array {
+  const row = peerMatches[of.id]
+  if (row !== undefined && id < row.length) return row
+  const longer = new Uint8Array(Math.ceil(1.5 * peerIdsByText.size))
+  longer.set(row ?? [])
+  peerMatches[of.id] = longer
+  return longer
 }
 
 /** An engine lets a pod without an IP have any address. The denial of a range that it cannot be in does not concern it. */
 function matchInCluster(policyIndex: PolicyIndex, peer: PeerMatch, of: EndpointClass): MatchCertainty {
   const match = policyIndex.semantics.matchPeer(peer, of)
   if (match !== 'maybe' || peer.kind !== 'addresses' || of.kind !== 'pod' || of.ip !== undefined) return match
-  const isDenied = deniedPeerIdsOf(policyIndex).has(policyIndex.peerIds.get(peer) ?? -1)
+  const isDenied = deniedPeerIdsOf(policyIndex).has(idOfPeer(policyIndex, peer))
   return isDenied && !mayContainPods(policyIndex.cluster, peer.cidr) ? 'no' : match
 }
 
-const deniedPeerIdsOf = memoize(({ policies, peerIds }: PolicyIndex) => {
-  const denying = policies.flatMap(({ rules }) => rules).filter(({ action }) => action !== 'allow')
-  return new Set(denying.flatMap(({ peers }) => (peers === 'any' ? [] : peers.map((peer) => peerIds.get(peer)))))
+const deniedPeerIdsOf = memoize((policyIndex: PolicyIndex) => {
+  const denying = policyIndex.policies.flatMap(({ rules }) => rules).filter(({ action }) => action !== 'allow')
+  return new Set(
+    denying.flatMap(({ peers }) => (peers === 'any' ? [] : peers.map((peer) => idOfPeer(policyIndex, peer)))),
+  )
 })

@@ -4,7 +4,7 @@ import { groupBy } from '#base/group-by'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import { familiesOf, isOnHost } from '#network/policy/evaluate/endpoint-facts'
 import { classOf, type PolicyIndex } from '#network/policy/evaluate/prepare-policies'
-import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { idOfPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction, PeerMatch } from '#network/policy/rules/policy-rule'
 import { allConnectionsLabel } from '../connection-text'
 import type { ClassConnectionCache } from './class-connections'
@@ -114,9 +114,9 @@ function peerFinder(
   ends: readonly End[],
 ): (subject: End, direction: Direction) => readonly End[] | undefined {
   const byNamespace = groupBy(ends, ({ workload }) => workload.namespace)
-  const cache = new Map<number | PeerMatch, readonly End[]>()
+  const cache = new Map<number, readonly End[]>()
   const matching = (peer: PeerMatch): readonly End[] => {
-    const key = policyIndex.peerIds.get(peer) ?? peer
+    const key = idOfPeer(policyIndex, peer)
     const scope: readonly End[] =
       peer.kind === 'pods' && 'name' in peer.namespaces ? (byNamespace.get(peer.namespaces.name) ?? []) : ends
     // The class of a dual-stack pod has only its first address, so a CIDR peer must keep every pod of its family.
