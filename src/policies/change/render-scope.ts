@@ -3,6 +3,7 @@
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
+import { listedWorkloads } from '#policies/files/deployed-objects'
 import { printOwner } from '#policies/record/pod-owners'
 import type { ChangeSide } from './side'
 
@@ -52,7 +53,7 @@ export function withSettledObjects(side: ChangeSide, applied: Cluster, settled: 
     settled,
     deployed: {
       ...deployed,
-      workloads: [...deployed.workloads, ...workloads],
+      ...listedWorkloads([...deployed.workloads, ...workloads]),
       services: [...deployed.services, ...services],
     },
   }

@@ -7,6 +7,7 @@ import { joinWorkloads, type KnownService, type KnownWorkload } from '#flows/dir
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
 import type { Service } from '#objects/model/service'
+import { namespaceOf } from './policy-manifest'
 
 export type ServiceExposure = Pick<
   Service,
@@ -16,11 +17,15 @@ export type ServiceExposure = Pick<
 /** `exposure` is set for a Service that clients outside the cluster can call. */
 export type DeployedService = KnownService & { readonly exposure?: ServiceExposure }
 
+/** `isEarly` is set for a Job that can run before the policies are deployed. */
+export type DeployedWorkload = KnownWorkload & { readonly serviceAccount: string; readonly isEarly: boolean }
+
 /** The workloads, Services and Namespaces as the repository has them. */
 export type DeployedObjects = Pick<Cluster, 'namespaces'> & {
   readonly services: readonly DeployedService[]
-  /** `isEarly` is set for a Job that can run before the policies are deployed. */
-  readonly workloads: readonly (KnownWorkload & { readonly serviceAccount: string; readonly isEarly: boolean })[]
+  readonly workloads: readonly DeployedWorkload[]
+  /** Parses the manifests of only that namespace, while a read of `workloads` or `services` parses all. */
+  readonly workloadsIn: (namespace: string) => readonly DeployedWorkload[]
   /** The objects that can declare a connection, and those of a mesh. */
   readonly objects: readonly RawObject[]
 }
@@ -36,8 +41,20 @@ export function sourceRangesOf({ loadBalancerSourceRanges }: ServiceExposure): r
   return loadBalancerSourceRanges.flatMap((text) => parsePrefix(text.trim())?.prefix ?? [])
 }
 
+export function listedWorkloads(workloads: readonly DeployedWorkload[]): Pick<Deployed, 'workloads' | 'workloadsIn'> {
+  return { workloads, workloadsIn: (name) => workloads.filter(({ namespace }) => namespace === name) }
+}
+
 export const versionsOf = (deployed: Deployed | undefined): readonly DeployedObjects[] =>
   deployed === undefined ? [] : [deployed, ...deployed.variants]
+
+/** The Jobs that can run before the policies are deployed. */
+export function earlyJobsOf(deployed: Deployed | undefined): readonly DeployedWorkload[] {
+  return versionsOf(deployed).flatMap(({ objects, workloadsIn }) => {
+    const namespaces = objects.flatMap((one) => (one.kind === 'Job' ? (namespaceOf(one) ?? 'default') : []))
+    return [...new Set(namespaces)].flatMap(workloadsIn).filter(({ isEarly }) => isEarly)
+  })
+}
 
 /** The first version of each workload. */
 export const workloadsOf = (deployed: Deployed | undefined): readonly KnownWorkload[] =>
@@ -78,9 +95,11 @@ export function joinDeployed(byNamespace: ReadonlyMap<string, Deployed | undefin
       return [...found.values()]
     }
     return {
-      workloads: join(
-        (version) => version.workloads,
-        (workload) => workload,
+      ...listedWorkloads(
+        join(
+          (version) => version.workloads,
+          (workload) => workload,
+        ),
       ),
       services: join(
         (version) => version.services,

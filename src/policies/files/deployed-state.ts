@@ -10,7 +10,7 @@ import { enforcedPatternOf } from '#objects/model/deny-marks'
 import { type Meta, refOf } from '#objects/model/meta'
 import { trialLabel } from '#policies/trial/trial-marks'
 import type { Deployed } from './deployed-objects'
-import { versionsOf } from './deployed-objects'
+import { earlyJobsOf } from './deployed-objects'
 import { type Fate, fateOf, isPruned, type Ownership, ownerMarkOf, type Policy } from './policy-fate'
 import type { ParsedFiles } from './policy-files'
 import type { DeployerState } from './rendering'
@@ -111,7 +111,8 @@ export function deployedState(applied: Cluster, { parsed, judged, deployed }: Cl
     ...policyKinds.flatMap((kind) => [...policiesOf(files, kind).values()]),
     ...neighbors.map(({ policy }) => policy),
   ].flatMap(({ meta }) => (onlyAddsAccess(meta) ? [] : meta))
-  const served = new Set([...written, ...(deployed?.workloads ?? [])].map((one) => one.namespace))
+  const withPolicies = new Set(written.map((one) => one.namespace))
+  const isServed = (name: string): boolean => withPolicies.has(name) || Boolean(deployed?.workloadsIn(name).length)
   /**
    * Returns the fate of a policy, also outside the reviewed namespaces.
    * The other end of a need can lose its policy too. One without rules only closes, so the worst case keeps it.
@@ -123,7 +124,7 @@ export function deployedState(applied: Cluster, { parsed, judged, deployed }: Cl
     if (fate === 'stays' || isJudged(meta)) return fate
     // The name of a release is unique only in its namespace.
     if (!ownerMarkOf(meta)?.startsWith('Release') && ownerOf(meta)?.isRead) return 'probably-stays'
-    return served.has(meta.namespace) && hasRules(policy) ? 'probably-stays' : 'stays'
+    return isServed(meta.namespace) && hasRules(policy) ? 'probably-stays' : 'stays'
   }
   const fates = new Map(
     policyKinds.flatMap((kind) =>
@@ -190,9 +191,7 @@ export function deployedState(applied: Cluster, { parsed, judged, deployed }: Cl
     const hooks = [...policiesOf(files, kind)].filter(([, { meta }]) => hookPhaseOf(meta.annotations) === 'before')
     return [kind, new Map([...policiesOf(applied, kind), ...hooks])] as const
   })
-  const before = versionsOf(deployed).some(({ workloads }) => workloads.some(({ isEarly }) => isEarly))
-    ? { ...applied, ...Object.fromEntries(early) }
-    : undefined
+  const before = earlyJobsOf(deployed).length > 0 ? { ...applied, ...Object.fromEntries(early) } : undefined
   return { cluster, alternatives, before, leftOut }
 }
 

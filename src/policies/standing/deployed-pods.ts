@@ -1,7 +1,8 @@
 /** The pods that the workloads of the repository will create in place of the present ones. */
 
+import { getOrAdd } from '#base/get-or-add'
 import { sortedJson } from '#base/json'
-import { memoize } from '#base/memoize'
+import { memoize, once } from '#base/memoize'
 import type { KnownWorkload } from '#flows/directory'
 import type { Labels } from '#flows/ip-owner'
 import { stableLabels } from '#flows/stable-labels'
@@ -32,17 +33,22 @@ export type DeployedPods = {
 export function createDeployedPods(judging: Judging, deployed: DeployedObjects): DeployedPods {
   const { inventory, evaluator, revisions: present } = judging
   const { index } = inventory
-  const templates = templatesByOwner(deployed)
-  const workloadsByName = new Map([...index.workloadsByName, ...templates])
-  const ofTemplates = createRevisions({ ...inventory, index: { ...index, workloadsByName } }, evaluator.policyIndex)
+  const byNamespace = new Map<string, ReadonlyMap<string, Template>>()
+  const ofTemplates = once(() => {
+    const workloadsByName = new Map([...index.workloadsByName, ...templatesByOwner(deployed.workloads)])
+    return createRevisions({ ...inventory, index: { ...index, workloadsByName } }, evaluator.policyIndex)
+  })
   const nextPods = new Set<AuditEndpoint>()
-  const nextTemplateOf = (owner: PodOwner): Template | undefined => templates.get(printOwner(owner))
+  const nextTemplateOf = (owner: PodOwner): Template | undefined =>
+    getOrAdd(byNamespace, owner.namespace, () => templatesByOwner(deployed.workloadsIn(owner.namespace))).get(
+      printOwner(owner),
+    )
   const templatesOf = (end: AuditEndpoint): Templates => {
     const owner = present.ownerOf(end)
     return { present: owner && index.workloadsByName.get(printOwner(owner)), next: owner && nextTemplateOf(owner) }
   }
   return {
-    revisions: { ...present, nextPod: (end, side) => (nextPods.has(end) ? ofTemplates : present).nextPod(end, side) },
+    revisions: { ...present, nextPod: (end, side) => (nextPods.has(end) ? ofTemplates() : present).nextPod(end, side) },
     nextTemplateOf,
     templatesOf,
     nextPodOf: memoize((end: AuditEndpoint) => {
@@ -58,7 +64,7 @@ export function createDeployedPods(judging: Judging, deployed: DeployedObjects):
  * Indexes the pod templates under each owner that their pods can have.
  * The pods of a Rollout belong to it or to its ReplicaSet, depending on the source of the flows. It can replace a Deployment.
  */
-function templatesByOwner({ workloads }: DeployedObjects): ReadonlyMap<string, Template> {
+function templatesByOwner(workloads: readonly Template[]): ReadonlyMap<string, Template> {
   const rollouts = workloads.filter(({ kind }) => kind === 'ReplicaSet')
   const aliases = ['Rollout', 'Deployment', 'ReplicationController'].flatMap((kind) =>
     rollouts.map((one) => ({ ...one, kind })),

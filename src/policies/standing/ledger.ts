@@ -1,11 +1,11 @@
 /** The ledger: the verdict of any set of policies on each need of the cluster. It knows no files. */
 
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
+import { memoize, once } from '#base/memoize'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
-import type { Deployed } from '#policies/files/deployed-objects'
-import { versionsOf } from '#policies/files/deployed-objects'
+import type { Deployed, DeployedObjects } from '#policies/files/deployed-objects'
+import { earlyJobsOf, versionsOf } from '#policies/files/deployed-objects'
 import { type ClusterNeeds, isRecorded, type Need } from '#policies/needs/need'
 import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
 import { createDeployedPods } from './deployed-pods'
@@ -46,16 +46,19 @@ export function createLedger(
   policies: PolicyIndex,
   { alternatives = [], before, deployed }: Rollout = {},
 ): Ledger {
-  const versions = versionsOf(deployed).filter(({ workloads, services }) => workloads.length + services.length > 0)
+  const hasObjects = ({ workloads, services }: DeployedObjects): boolean => workloads.length + services.length > 0
+  const deploysObjects = (): boolean => versionsOf(deployed).some(hasObjects)
   const judgeUnder = (policyIndex: PolicyIndex) => {
     const judging = createJudging(sources, policyIndex)
-    const later = versions.map((version) => ({ version, pods: createDeployedPods(judging, version) }))
-    const judges = later.map(({ version, pods }) => judgeDeployed(judging, pods, version, needs))
+    const later = versionsOf(deployed).map((version) => ({ version, pods: createDeployedPods(judging, version) }))
+    const judges = once(() =>
+      later.flatMap(({ version, pods }) => (hasObjects(version) ? judgeDeployed(judging, pods, version, needs) : [])),
+    )
     const inMesh = memoize((need: Need) => judgeEnrollment(judging, need))
     return {
       judging,
       afterDeployment: (need: Need) => [
-        ...judges.flatMap((judge) => judge(need)),
+        ...judges().flatMap((judge) => judge(need)),
         ...(sources.inventory.mesh ? inMesh(need) : []),
       ],
       nextPodsOf: (present: AuditEndpoint) =>
@@ -66,16 +69,14 @@ export function createLedger(
   const judges = [main, ...alternatives.map(judgeUnder)]
   const early = before && judgeUnder(before)
   const earlyJobs = new Set(
-    versions
-      .flatMap(({ workloads }) => workloads)
-      .flatMap((one) => (one.isEarly ? ownerOfPod(sources.inventory, { ...one, workload: one }).key : [])),
+    earlyJobsOf(deployed).map((one) => ownerOfPod(sources.inventory, { ...one, workload: one }).key),
   )
   const isTooEarly = (need: Need): boolean =>
     early !== undefined &&
     earlyJobs.has(need.source.key) &&
     (judgeNeed(early.judging, need).kind === 'denied' || early.afterDeployment(need).some(({ why }) => why))
   const isOnlyLater = (need: Need): boolean =>
-    versions.length > 0 &&
+    deploysObjects() &&
     !isRecorded(need) &&
     judges.every((judge) => judge.afterDeployment(need).every((later) => later.isOnlyLater)) &&
     !isTooEarly(need)
@@ -96,7 +97,7 @@ export function createLedger(
     isAdmittedLater: (need) => main.afterDeployment(need).some(({ isPartlyAllowed }) => isPartlyAllowed),
     replacementsOf: main.nextPodsOf,
     laterNamespaces: deployed?.namespaces,
-    laterPodsOf: (owner) => (versions.length === 0 ? [] : main.nextPodsOf(main.judging.endpointOf(owner))),
+    laterPodsOf: (owner) => (deploysObjects() ? main.nextPodsOf(main.judging.endpointOf(owner)) : []),
   }
 }
 

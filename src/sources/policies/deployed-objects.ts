@@ -3,7 +3,7 @@
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { recordOf } from '#base/json'
-import { memoize } from '#base/memoize'
+import { memoize, once } from '#base/memoize'
 import { namespaceOfDirectory } from '#base/portable-name'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { replicaSetOfRollout } from '#objects/manifests/argo-rollout'
@@ -11,7 +11,7 @@ import { buildCluster, parseAlone } from '#objects/manifests/build-cluster'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Namespace } from '#objects/model/cluster'
 import { isExposed } from '#objects/model/service'
-import type { Deployed, DeployedObjects } from '#policies/files/deployed-objects'
+import type { Deployed, DeployedObjects, DeployedWorkload } from '#policies/files/deployed-objects'
 import { hookPhaseOf } from '#policies/files/deployed-state'
 import { inNamespace, keyOfObject, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { isMeshManifest } from '#policies/needs/mesh-configuration'
@@ -92,14 +92,14 @@ function collectVersions(
   const count = [...versions.values()].reduce((most, { length }) => Math.max(most, length), 1)
   const version = (at: number): DeployedObjects =>
     objectsOf([...versions.values()].flatMap((same) => same[at] ?? same[0] ?? []))
-  return {
-    ...version(0),
+  // A copy of the first version would read its workloads.
+  return Object.assign(version(0), {
     neighbors: neighborsOf(
       repository,
       certain.flatMap(({ pieces }) => pieces),
     ),
     variants: Array.from({ length: count - 1 }, (_, at) => version(at + 1)),
-  }
+  })
 }
 
 const nameOf = memoize(keyOfObject)
@@ -112,12 +112,20 @@ function objectsOf(objects: readonly RawObject[]): DeployedObjects {
     if (one.kind === 'ReplicationController') return replicaSetOfController(one)
     return one.kind === 'Rollout' ? replicaSetOf(one, objects) : one
   })
-  const found = first.map(directoryOf)
-  const namespaces = new Map(found.flatMap((one) => one.namespaces))
+  const byNamespace = groupBy(first, (one) => namespaceOf(one) ?? 'default')
+  const workloadsAmong = (some: readonly RawObject[]): readonly DeployedWorkload[] =>
+    some.flatMap((one) => (one.kind === 'Service' ? [] : directoryOf(one).workloads))
+  const workloads = once(() => workloadsAmong(first))
+  const services = once(() => first.flatMap((one) => directoryOf(one).services))
   return {
-    workloads: found.flatMap((one) => one.workloads),
-    services: found.flatMap((one) => one.services),
-    namespaces,
+    get workloads() {
+      return workloads()
+    },
+    get services() {
+      return services()
+    },
+    workloadsIn: (namespace) => workloadsAmong(byNamespace.get(namespace) ?? []),
+    namespaces: new Map(first.flatMap((one) => (one.kind === 'Namespace' ? directoryOf(one).namespaces : []))),
     objects: first.filter(({ kind }) => kind !== 'Namespace'),
   }
 }
