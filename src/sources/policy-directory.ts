@@ -25,7 +25,7 @@ import { makeDirectories } from './make-directories'
 import { nameOnDisk } from './path-spelling'
 import { isWithin } from './repository/boundary'
 import { whyExcessive } from './repository/excessive-file'
-import type { ReadBytes } from './tree-reader'
+import { type ReadBytes, textOfBytes } from './tree-reader'
 
 /**
  * By path in the directory. A directory that does not exist yet is empty, and so is a skipped file.
@@ -55,9 +55,9 @@ export async function readPolicyFiles(
       continue
     }
     const bytes = await readExplained(path, readBytes)
-    const text = decodeBytes(bytes, { ignoreBOM: true })
+    const text = textOfBytes(bytes)
     const isUsed = isKustomization(path) || mayHavePolicy(text.replaceAll('\0', ''))
-    if (isUsed && decodeEditable(bytes, path).includes('\0')) throw notTextFailure(path)
+    if (isUsed && (isUtf8(bytes) ? text : decodeEditable(bytes, path)).includes('\0')) throw notTextFailure(path)
     // Kustomize reads only the first document of UTF-16, so an edit that converts the file could deploy further ones.
     if (isUsed && !isReadOnly && encodingOf(bytes) !== 'utf-8') throw notTextFailure(path)
     if (isUsed && /\r[^\r\n]/.test(text))

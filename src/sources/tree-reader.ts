@@ -1,10 +1,15 @@
 /** Reads each file of a source tree once, although a review checks it, parses it, traces it and compares it. */
 
 import { readFileSync } from 'node:fs'
+import { decodeBytes } from '#base/decode-bytes'
+import { memoize } from '#base/memoize'
 import { resolve } from '#system/paths'
 
 /** Throws like `readFileSync`. The caller must not change the bytes. */
 export type ReadBytes = (path: string) => Buffer
+
+/** The text of a file, with its byte order mark. Each invalid byte becomes U+FFFD. The steps that share the bytes share the text. */
+export const textOfBytes = memoize((bytes: Buffer): string => decodeBytes(bytes, { ignoreBOM: true }))
 
 /** Larger files are rare, and keeping them would cost more memory than it saves time. */
 const maxKeptBytes = 256 * 1024

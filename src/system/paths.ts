@@ -27,7 +27,10 @@ export function join(...parts: readonly string[]): string {
 }
 
 export function resolve(...parts: readonly string[]): string {
-  return withSlashes(native.resolve(...parts))
+  const [only = '', second] = parts
+  if (native.sep !== '/' || second !== undefined || !isNormal(only)) return withSlashes(native.resolve(...parts))
+  const directory = process.cwd()
+  return directory === '/' ? `/${only}` : `${directory}/${only}`
 }
 
 export function absolutePathOf(path: string): string {
@@ -40,7 +43,16 @@ export function rootOf(path: string): string {
 }
 
 export function relative(from: string, to: string): string {
-  return withSlashes(native.relative(from, to))
+  const rest = from === '.' ? to : from !== '' && to.startsWith(`${from}/`) ? to.slice(from.length + 1) : ''
+  return isNormal(rest) ? rest : withSlashes(native.relative(from, to))
+}
+
+/**
+ * True for a relative path that no system would rewrite.
+ * A command resolves each of thousands of listed files several times, and `node:path` normalizes it anew each time.
+ */
+function isNormal(path: string): boolean {
+  return !/(?:^|\/)\.{0,2}(?:\/|$)|[\\:]/.test(path)
 }
 
 export function dirname(path: string): string {

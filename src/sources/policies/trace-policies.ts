@@ -1,7 +1,6 @@
 /** Renders a repository, and traces each network policy to its file and to the kustomization that lists it. */
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
-import { decodeBytes } from '#base/decode-bytes'
 import { undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
@@ -31,6 +30,7 @@ import type { RenderedChart } from '../repository/rendered-chart'
 import { readSettings } from '../repository/settings'
 import type { SettledUnits } from '../repository/settled-units'
 import { readTemplateFiles, type TemplateFile } from '../repository/template-files'
+import { textOfBytes } from '../tree-reader'
 import { findExcludedUsers } from './find-excluded-users'
 import { findValueFiles, type ValueFiles } from './find-value-files'
 
@@ -149,8 +149,8 @@ export async function tracePolicies(root: string, options: TraceOptions): Promis
     if (!texts.has(file))
       texts.set(
         file,
-        (layout.isListed(file) ? isFile(file) : layout.boundary.contains(file) && isExactFile(file))
-          ? decodeBytes(readBytes(file), { ignoreBOM: true })
+        layout.isListed(file) || (layout.boundary.contains(file) && isExactFile(file))
+          ? textOfBytes(readBytes(file))
           : undefined,
       )
     return texts.get(file)
@@ -326,7 +326,7 @@ export function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): read
     const isListed = layout.isListed(join(boundary.directory, name))
     const path = isListed ? join(boundary.directory, name) : pathIn(boundary.directory, name)
     if (!isListed && !boundary.contains(path)) continue
-    if (isFile(path)) {
+    if (isListed || isFile(path)) {
       plain.push(path)
       continue
     }

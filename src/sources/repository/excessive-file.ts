@@ -3,7 +3,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import { expandsTooFar } from '#objects/manifests/text/parse-yaml'
 import { splitYaml } from '#objects/manifests/text/split-yaml'
-import type { ReadBytes } from '../tree-reader'
+import { type ReadBytes, textOfBytes } from '../tree-reader'
 
 const maxMegabytes = 64
 
@@ -12,7 +12,7 @@ export function whyExcessive(path: string, readBytes: ReadBytes = readFileSync):
   const stats = statSync(path, { throwIfNoEntry: false })
   if (!stats?.isFile()) return undefined
   if (stats.size > maxMegabytes * 1024 * 1024) return `is larger than ${maxMegabytes} MB`
-  const text = readBytes(path).toString()
+  const text = textOfBytes(readBytes(path))
   return /&\S/.test(text) && splitYaml(text).some(expandsTooFar)
     ? `is refused, because its aliases (*name) expand to more than ${maxMegabytes} MB`
     : undefined

@@ -86,7 +86,7 @@ export type RepositoryLayout = Omit<Kustomizations, 'isComponent' | 'downloadOf'
   readonly readBytes?: ReadBytes | undefined
   readonly parse?: ReadOptions['parse'] | undefined
   readonly isExcluded: (path: string) => boolean
-  /** True for a manifest file that the listing has found. Such a path is inside the boundary, and has the letter case of the disk. */
+  /** True for a manifest that the listing has found, and that is not a link. It is a file inside the boundary, and has the letter case of the disk. */
   readonly isListed: (path: string) => boolean
   readonly roots: readonly RenderRoot[]
   /** The file of every kustomization, even if another one includes it. */
@@ -123,9 +123,11 @@ const helmfile = /(?:^|[\\/])helmfile(?:\.d[\\/][^\\/]+)?\.ya?ml(?:\.gotmpl)?$/
 export async function findUnits(directory: string, exclude: readonly string[] = []): Promise<RepositoryLayout> {
   const boundary = createBoundary(directory, rememberRealPaths())
   const links: string[] = []
+  const innerLinks = new Set<string>()
   const { files, ignored } = await listDirectory(directory, (path) => {
     const isInside = boundary.contains(path)
-    if (!isInside) links.push(path)
+    if (isInside) innerLinks.add(path)
+    else links.push(path)
     return isInside
   })
   const prefix = pathIn(directory, '_').length - 1
@@ -168,7 +170,7 @@ export async function findUnits(directory: string, exclude: readonly string[] = 
     ...graph,
     boundary,
     isExcluded,
-    isListed: (path) => listed.has(path),
+    isListed: (path) => listed.has(path) && !innerLinks.has(path),
     roots,
     kustomizations,
     helmfiles: [...files, ...ignored].filter((file) => helmfile.test(file) && isOwn(file) && !isInChart(file)),

@@ -88,6 +88,8 @@ export function gitOpsTargetsOf(
   locatePushed: LocatePath = (path) => path,
 ): readonly GitOpsTarget[] {
   const { kind, apiVersion, value, origin } = object
+  const { group, read } = readers.get(kind) ?? {}
+  if (read === undefined || apiVersion.split('/')[0] !== group) return []
   const name = textAt(value, 'metadata', 'name') ?? ''
   const namespace = textAt(value, 'metadata', 'namespace')
   const source = {
@@ -99,8 +101,6 @@ export function gitOpsTargetsOf(
     lookUp,
     locatePushed,
   }
-  const read = readers.get(`${apiVersion.split('/')[0]} ${kind}`)
-  if (read === undefined) return []
   const field = unappliedField(kind, value.spec)
   const blocker = `Portolan does not apply its field spec.${field}`
   const targets = [read(source)].flat()
@@ -109,10 +109,12 @@ export function gitOpsTargetsOf(
   return targets.map((target) => ({ definition: value.spec, ...target, ...(field !== undefined && { blocker }) }))
 }
 
-const readers = new Map<string, (source: TargetSource) => GitOpsTarget | readonly GitOpsTarget[]>([
-  ['kustomize.toolkit.fluxcd.io Kustomization', kustomization],
-  ['helm.toolkit.fluxcd.io HelmRelease', helmRelease],
-  ['argoproj.io Application', application],
+type TargetReader = (source: TargetSource) => GitOpsTarget | readonly GitOpsTarget[]
+
+const readers = new Map<string, { readonly group: string; readonly read: TargetReader }>([
+  ['Kustomization', { group: 'kustomize.toolkit.fluxcd.io', read: kustomization }],
+  ['HelmRelease', { group: 'helm.toolkit.fluxcd.io', read: helmRelease }],
+  ['Application', { group: 'argoproj.io', read: application }],
 ])
 
 export function blockedTarget(owner: string, blocker: string): GitOpsTarget {
