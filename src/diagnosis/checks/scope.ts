@@ -5,7 +5,10 @@ import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
 import { pluginIgnoresPolicies } from '#diagnosis/context/platform/enforcement'
+import type { Resolution } from '#diagnosis/dependencies/dependency'
+import { resolutionsWhere } from '#diagnosis/dependencies/resolve-dependency'
 import type { ExplainRequest } from '#diagnosis/service/explain'
+import { isAmong } from '#network/policy/lint/lint-policies'
 import type { Cluster } from '#objects/model/cluster'
 import { completenessOf } from '#objects/model/completeness'
 import { refOf } from '#objects/model/meta'
@@ -35,6 +38,8 @@ export type Scope = {
 /** The Services that a question is about, and the options for their diagnosis. */
 export type Focus = {
   readonly services: ReadonlySet<Service>
+  /** The namespaces whose policies and clients can be a cause. Without it, any can. */
+  readonly namespaces?: ReadonlySet<string> | undefined
   readonly options?: Omit<ExplainRequest, 'service'> | undefined
   /** The user has seen an error, so even a passing state can be its cause. */
   readonly isFailing?: boolean
@@ -44,6 +49,11 @@ export function servicesIn(scope: Scope): readonly Service[] {
   return [...(scope.focus?.services ?? scope.context.cluster.services.values())].filter(({ meta }) =>
     isInScope(scope, meta.namespace),
   )
+}
+
+/** The declared dependencies, resolved. A question needs only those of the clients in its namespaces. */
+export function resolutionsIn({ context, focus }: Scope): readonly Resolution[] {
+  return resolutionsWhere(context, ({ from }) => isAmong(focus?.namespaces, from.namespace))
 }
 
 export function isInScope({ namespace }: Scope, own: string | undefined): boolean {

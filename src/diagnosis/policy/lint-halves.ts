@@ -10,7 +10,7 @@ import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { portTableOf } from '#network/policy/evaluate/port-table'
 import { lintFinding } from '#network/policy/findings'
 import type { LintContext, PodClass } from '#network/policy/lint/lint-context'
-import { createLintContext } from '#network/policy/lint/lint-context'
+import { lintContextOf } from '#network/policy/lint/lint-context'
 import type { PeerMatch, PortMatch } from '#network/policy/rules/policy-rule'
 import type { PeerOnPort } from '#network/policy/rules/split-rules'
 import { splitRules } from '#network/policy/rules/split-rules'
@@ -27,7 +27,7 @@ type Ports = { readonly protocol: (typeof protocols)[number]; readonly range: Po
 /** `context` has the settings that can declare a connection. */
 export function lintHalves(context: Context, policyIndex: PolicyIndex): readonly Finding[] {
   if (policyIndex.policies.length === 0) return []
-  const lint = createLintContext(policyIndex)
+  const lint = lintContextOf(policyIndex)
   const isPartial = hasOnlyManifestPods(policyIndex.cluster)
   return policyIndex.policies.flatMap(splitRules).flatMap((part) => {
     const { rule, peer } = part

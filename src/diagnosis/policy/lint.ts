@@ -11,12 +11,17 @@ import type { Report } from '#diagnosis/context/report'
 import { requireNamespace } from '#diagnosis/context/targets/require-node'
 import { lintTrafficPolicies } from '#enforce/bpf/traffic-policy/lint-traffic-policies'
 import { lintFindings } from '#network/policy/findings'
-import { lintPolicies } from '#network/policy/lint/lint-policies'
+import { isAmong, lintPolicies } from '#network/policy/lint/lint-policies'
 import type { Cluster } from '#objects/model/cluster'
 import { trafficPolicyGapKind } from '#objects/model/traffic-policy/pod-attachment'
 import { sharedChainFindings } from './check-chain-sharing'
 import { lintAutopath } from './lint-autopath'
 import { lintHalves } from './lint-halves'
+
+type LintOptions = Partial<Record<'keepsUnmatched' | 'findsHalves' | 'findsIdleRules', boolean>> & {
+  /** Several namespaces, in place of `namespace`. */
+  readonly namespaces?: ReadonlySet<string> | undefined
+}
 
 /**
  * With `namespace`, the result covers the policies of that namespace and the cluster-wide ones.
@@ -25,11 +30,13 @@ import { lintHalves } from './lint-halves'
 export function queryLint(
   context: Context,
   namespace?: string,
-  { keepsUnmatched = false, findsHalves = true, findsIdleRules = true } = {},
+  options: LintOptions = {},
 ): Report<readonly Finding[]> & { readonly policyCount: number } {
+  const { keepsUnmatched = false, findsHalves = true, findsIdleRules = true } = options
   const { cluster } = context
   requireNamespace(cluster, namespace)
-  const isInScope = (own: string | undefined): boolean => namespace === undefined || !own || own === namespace
+  const namespaces = namespace === undefined ? options.namespaces : new Set([namespace])
+  const isInScope = (own: string | undefined): boolean => isAmong(namespaces, own)
   const findings = policyFindings(context)
   const shared = sharedChainFindings(context)
   // Such a policy does not isolate the pods that it selects.
@@ -39,7 +46,7 @@ export function queryLint(
   const found = [
     ...shared,
     ...findings.filter(isAboutPolicies),
-    ...lintPolicies(preparedPoliciesOf(context).base, { findsIdleRules }),
+    ...lintPolicies(preparedPoliciesOf(context).base, { findsIdleRules, namespaces }),
     ...(findsHalves ? lintHalves(context, preparedPoliciesOf(context).base) : []),
     ...lintAutopath(context),
     ...lintTrafficPolicies(cluster),

@@ -8,7 +8,7 @@ import type { Focus } from '#diagnosis/checks/scope'
 import type { Context } from '#diagnosis/context/context'
 import type { NodeEvidence } from '#diagnosis/context/node-evidence'
 import { podSetOfPod } from '#diagnosis/dependencies/pod-sets'
-import { resolutionsFrom } from '#diagnosis/dependencies/resolve-dependency'
+import { resolutionsFrom, resolutionsTo } from '#diagnosis/dependencies/resolve-dependency'
 import { readyAddresses } from '#diagnosis/node/failure-service'
 import { type Answer, answerOf } from '#diagnosis/verdict/answer'
 import { assess } from '#diagnosis/verdict/assessment'
@@ -16,12 +16,19 @@ import { linksBehind } from '#diagnosis/verdict/chain'
 import { type Ends, endsOf, overlapOf } from '#diagnosis/verdict/ends'
 import type { Question } from '#diagnosis/verdict/question'
 import { clusterNameservers } from '#network/dns/cluster-nameservers'
+import { meshOf } from '#network/istio/enrollment'
 import { selectedPods } from '#objects/model/cluster-index'
 import { keyOf } from '#objects/model/meta'
 import { type Service, serviceAddresses } from '#objects/model/service'
 
 export function answerQuestion(context: Context, question: Question, options?: Focus['options']): Assessed {
-  const focus = { services: servicesOf(context, question), options, isFailing: question.symptom !== undefined }
+  const services = servicesOf(context, question)
+  const focus = {
+    services,
+    namespaces: namespacesOf(context, question, services),
+    options,
+    isFailing: question.symptom !== undefined,
+  }
   const groups = runWithProgress(findProblems(context, focus))
   return { groups, answer: answerOf(assess(context, groups), question) }
 }
@@ -63,6 +70,26 @@ function servicesOf(context: Context, question: Question): ReadonlySet<Service> 
     for (const workload of failing) for (const one of resolutionsFrom(context, workload)) addIfFailing(one.service)
   }
   return services
+}
+
+/**
+ * Returns the namespaces of cluster DNS, and of both ends of each call that the answer can name. Only their policies decide those calls.
+ * The candidates for an error text come from the whole cluster, and a proxy or a waypoint can be in any namespace.
+ */
+function namespacesOf(context: Context, question: Question, services: ReadonlySet<Service>): Focus['namespaces'] {
+  const { asked, callers, symptom, url, workload } = question
+  if (symptom !== undefined || url !== undefined || meshOf(context.cluster) !== undefined) return undefined
+  const onPath = [...asked, ...callers, ...linksBehind(context, question).flatMap((link) => link.calls)]
+  const targets = [...[...services].map(({ meta }) => meta), ...onPath.flatMap(({ name }) => name ?? [])]
+  const calls = [...new Set([...onPath, ...targets.flatMap((target) => resolutionsTo(context, target))])]
+  const ends = calls.flatMap((call) => {
+    const { clients, servers } = endsOf(context, call)
+    const { from, direct = [] } = call.dependency
+    const pods = [...clients, ...servers, ...direct.flatMap((end) => (end.kind === 'pod' ? end.pod : []))]
+    return [from, ...pods.map(({ meta }) => meta)]
+  })
+  const dns = clusterNameservers(context.cluster).service
+  return new Set([...ends, ...targets, workload?.meta, dns].flatMap((one) => one?.namespace ?? []))
 }
 
 /** What to ask the agents for a question. */

@@ -8,7 +8,6 @@ import type { Denial, DependencyFault, Resolution } from '#diagnosis/dependencie
 import { describeBlockedQuery, describeOutcome, type OutcomeText } from '#diagnosis/dependencies/describe-outcome'
 import { isCallToReplica, namesOwnService } from '#diagnosis/dependencies/own-service'
 import { describeWorkloadOf, type PodSet, stateOfPods } from '#diagnosis/dependencies/pod-sets'
-import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
 import { externalDenialOf } from '#diagnosis/dependencies/resolve-external'
 import { deniedBackends } from '#diagnosis/dependencies/stages/policy'
 import { provenFailures } from '#diagnosis/dependencies/stated-calls'
@@ -20,7 +19,7 @@ import { isHeadless, type Service } from '#objects/model/service'
 import { type Fault, placeOf, withDoubt } from '../fault'
 import { isFailing, lostBackends } from '../pod-causes'
 import { defineRule } from '../rule'
-import { completenessIn, denialProof, type Scope } from '../scope'
+import { completenessIn, denialProof, resolutionsIn, type Scope } from '../scope'
 import { alternativesOf, weighAbsentService } from '../weigh-reference'
 
 export const addressCodes = {
@@ -59,7 +58,7 @@ export const addressesRule = defineRule({
   codes: addressCodes,
   kinds: [podConfigMaps],
   *run(scope) {
-    const resolutions = resolutionsOf(scope.context)
+    const resolutions = resolutionsIn(scope)
     const externalDenial = memoize((resolution: Resolution) => ({
       denial: externalDenialOf(scope.context, resolution),
     }))

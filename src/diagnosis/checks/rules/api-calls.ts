@@ -4,7 +4,7 @@ import { joinWithLimit } from '#base/text'
 import { connectionsOf } from '#diagnosis/checks/breaks'
 import { platformFindings } from '#diagnosis/context/platform/findings'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
-import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
+import { resolutionsWhere } from '#diagnosis/dependencies/resolve-dependency'
 import type { ServiceName } from '#objects/model/cause'
 import { keyOf } from '#objects/model/meta'
 import { type Fault, placeOf, withDoubt } from '../fault'
@@ -16,7 +16,7 @@ export const apiCallsRule = defineRule({
   codes: platformFindings,
   kinds: ['ValidatingWebhookConfiguration', 'MutatingWebhookConfiguration', 'APIService'],
   *run(scope) {
-    for (const resolution of resolutionsOf(scope.context)) {
+    for (const resolution of resolutionsWhere(scope.context, ({ client }) => client.kind === 'api-server')) {
       const { client, from, path } = resolution.dependency
       if (client.kind !== 'api-server') continue
       const { call } = client

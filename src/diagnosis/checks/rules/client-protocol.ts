@@ -3,10 +3,10 @@
 import { connectionsOf } from '#diagnosis/checks/breaks'
 import { type Fault, placeOf } from '#diagnosis/checks/fault'
 import { defineRule } from '#diagnosis/checks/rule'
+import { resolutionsIn } from '#diagnosis/checks/scope'
 import type { Context } from '#diagnosis/context/context'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { podSetOfPod, stateOfPods } from '#diagnosis/dependencies/pod-sets'
-import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
 import { hasMesh } from '#network/istio/membership'
 import { keyOf } from '#objects/model/meta'
 import { resolvePort } from '#objects/model/pod'
@@ -22,7 +22,7 @@ export const clientProtocolRule = defineRule({
   },
   kinds: [],
   run: (scope) =>
-    resolutionsOf(scope.context).flatMap((resolution) => {
+    resolutionsIn(scope).flatMap((resolution) => {
       const { client, from, path, doubt } = resolution.dependency
       const fault =
         client.kind === 'workload' && doubt === undefined ? wrongScheme(scope.context, resolution) : undefined

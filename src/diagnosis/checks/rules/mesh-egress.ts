@@ -1,11 +1,10 @@
 /** Reports the external addresses that a workload declares and that its Istio sidecar blocks. */
 import { connectionsOf } from '#diagnosis/checks/breaks'
-import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
 import { meshVerdictByName } from '#diagnosis/dependencies/resolve-external'
 import { meshKinds } from '#objects/model/mesh'
 import { placeOf } from '../fault'
 import { defineRule } from '../rule'
-import { completenessIn } from '../scope'
+import { completenessIn, resolutionsIn } from '../scope'
 
 export const meshEgressRule = defineRule({
   codes: {
@@ -19,7 +18,7 @@ export const meshEgressRule = defineRule({
   kinds: meshKinds,
   *run(scope) {
     const { cluster } = scope.context
-    for (const resolution of resolutionsOf(scope.context)) {
+    for (const resolution of resolutionsIn(scope)) {
       const { from, path, target, doubt } = resolution.dependency
       const verdict = doubt === undefined ? meshVerdictByName(scope.context, resolution) : undefined
       if (verdict?.decision !== 'denied') continue

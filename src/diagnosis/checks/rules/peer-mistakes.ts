@@ -7,10 +7,11 @@ import {
   nameLabel,
   wrongNamespaceLabel,
 } from '#diagnosis/dependencies/wrong-namespace-label'
+import { isAmong } from '#network/policy/lint/lint-policies'
 import type { Cluster } from '#objects/model/cluster'
 import { podsByNamespace } from '#objects/model/cluster-index'
 import { keyOf } from '#objects/model/meta'
-import type { NetworkPolicyPeer, SelectorPeer } from '#objects/model/network-policy'
+import type { NetworkPolicy, NetworkPolicyPeer, SelectorPeer } from '#objects/model/network-policy'
 import { describePod } from '#objects/model/pod'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import { type Fault, placeOf } from '../fault'
@@ -26,11 +27,20 @@ export const peerMistakesRule = defineRule({
     },
   },
   kinds: [],
-  run: ({ context }) => peerMistakesOf(context.cluster),
+  run: ({ context, focus }) => peerMistakesOf(context.cluster, focus?.namespaces),
 })
 
-export const peerMistakesOf = memoize((cluster: Cluster): readonly Fault<'check.peer-mistake'>[] => {
-  return [...cluster.networkPolicies.values()].flatMap(({ meta, ingress, egress }) =>
+type PeerMistake = Fault<'check.peer-mistake'>
+
+/** Without `namespaces`, it examines every policy. */
+export function peerMistakesOf(cluster: Cluster, namespaces?: ReadonlySet<string>): readonly PeerMistake[] {
+  return [...cluster.networkPolicies.values()]
+    .filter(({ meta }) => isAmong(namespaces, meta.namespace))
+    .flatMap(mistakesIn(cluster))
+}
+
+const mistakesIn = memoize((cluster: Cluster) =>
+  memoize(({ meta, ingress, egress }: NetworkPolicy): readonly PeerMistake[] =>
     [...ingress, ...egress].flatMap(({ peers }) =>
       peers.flatMap((peer, index) => {
         if (peer.kind !== 'selectors') return []
@@ -42,8 +52,8 @@ export const peerMistakesOf = memoize((cluster: Cluster): readonly Fault<'check.
         return { code: 'check.peer-mistake', ...placeOf(meta, peer.path), ...mistake, proof: 'likely', cause }
       }),
     ),
-  )
-})
+  ),
+)
 
 function wrongOperator(
   cluster: Cluster,

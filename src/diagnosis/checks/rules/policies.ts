@@ -1,6 +1,7 @@
 /** Reports the findings of `policy lint`, each with the proof that the rest of the input gives it. */
 
 import { type Finding, printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
@@ -28,7 +29,7 @@ import { matchesSelector } from '#objects/model/selector'
 import type { Workload } from '#objects/model/workload'
 import { type Fault, faultOf } from '../fault'
 import type { Rule } from '../rule'
-import { denialProof, isInBase, type Scope } from '../scope'
+import { denialProof, type Focus, isInBase, type Scope } from '../scope'
 import { peerMistakesOf } from './peer-mistakes'
 import { weighUnmatchedSelector } from './policy-selectors'
 
@@ -51,25 +52,26 @@ export const policiesRule: Rule = {
   },
 }
 
-/** A rule without effect breaks no connection, so a question does not compare every rule with the others. */
 function unexplainedLint({ context, focus }: Scope): readonly Finding[] {
-  return focus === undefined ? lintForCheck(context) : lintForQuestion(context)
+  return focus === undefined
+    ? lintForCheck(context)
+    : getOrAdd(lintsOf(context), keyOfFocus(focus), () => lintWithoutExplained(context, focus))
 }
 
-const lintForCheck = memoizePerContext((context) => lintWithoutExplained(context, { findsIdleRules: true }))
-const lintForQuestion = memoizePerContext((context) => lintWithoutExplained(context, { findsIdleRules: false }))
+const lintForCheck = memoizePerContext((context) => lintWithoutExplained(context))
+const lintsOf = memoizePerContext(() => new Map<string, readonly Finding[]>())
+const keyOfFocus = ({ namespaces }: Focus): string => [...(namespaces ?? ['*'])].sort().join()
 
 /** `peerMistakesRule` gives the reason why some peers match nothing. */
-function lintWithoutExplained(
-  context: Context,
-  { findsIdleRules }: { readonly findsIdleRules: boolean },
-): readonly Finding[] {
-  const explained = new Set(peerMistakesOf(context.cluster).map(fieldOf))
+function lintWithoutExplained(context: Context, focus?: Focus): readonly Finding[] {
+  const explained = new Set(peerMistakesOf(context.cluster, focus?.namespaces).map(fieldOf))
+  // A rule without effect breaks no connection, so a question does not compare every rule with the others.
+  const findsIdleRules = focus === undefined
   return queryLint(
     context.gaps.some(isMeshGap) ? { ...context, gaps: context.gaps.filter((gap) => !isMeshGap(gap)) } : context,
     undefined,
     // `check` reports each declared call that fails, whether or not one end has its rule.
-    { keepsUnmatched: true, findsHalves: false, findsIdleRules },
+    { keepsUnmatched: true, findsHalves: false, findsIdleRules, namespaces: focus?.namespaces },
   ).result.filter((one) => !isUnmatchedPeer(one) || !explained.has(fieldOf(one)))
 }
 

@@ -4,7 +4,7 @@ import { groupBy } from '#base/group-by'
 import { connectionsOf } from '#diagnosis/checks/breaks'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { describeOutcome } from '#diagnosis/dependencies/describe-outcome'
-import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
+import { resolutionsWhere } from '#diagnosis/dependencies/resolve-dependency'
 import { checkBackend, checkRoute } from '#diagnosis/service/check-routes'
 import { explainFindings } from '#diagnosis/service/findings'
 import { alwaysRedirects } from '#network/routes/apply-settings'
@@ -39,7 +39,9 @@ export const routeBackendsRule: Rule = {
   spansNamespaces: true,
   *run(scope) {
     const { context } = scope
-    const byRoute = groupBy(resolutionsOf(context), ({ dependency }) => dependency.from)
+    const routes = new Set([...allRoutes(context.cluster).values()].map(({ meta }) => meta))
+    const ofRoutes = resolutionsWhere(context, ({ from }) => routes.has(from))
+    const byRoute = groupBy(ofRoutes, ({ dependency }) => dependency.from)
     for (const route of allRoutes(context.cluster).values()) {
       if (![route.meta, ...route.backends].some(({ namespace }) => isInScope(scope, namespace))) continue
       const resolutions = byRoute.get(route.meta) ?? []

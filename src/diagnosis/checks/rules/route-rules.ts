@@ -3,7 +3,7 @@
 import { printRef } from '#base/finding'
 import { connectionsOf } from '#diagnosis/checks/breaks'
 import { podSetsOf, stateOfPods } from '#diagnosis/dependencies/pod-sets'
-import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
+import { resolutionsWhere } from '#diagnosis/dependencies/resolve-dependency'
 import { ownerOf } from '#network/policy/evaluate/pod-owner'
 import { protocolMismatch } from '#network/routes/backend-protocol'
 import { entryPointsOf, entryPointsOfRoute } from '#network/routes/entry-points'
@@ -115,7 +115,7 @@ function splitRules({ routes }: Cluster): readonly RuleFault[] {
 
 function* wrongProtocols({ context }: Scope): Iterable<RuleFault> {
   const { cluster } = context
-  for (const resolution of resolutionsOf(context)) {
+  for (const resolution of resolutionsWhere(context, ({ client }) => client.kind === 'proxy')) {
     const {
       dependency: { client, path },
       service,

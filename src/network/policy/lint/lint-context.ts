@@ -1,6 +1,7 @@
 /** The data that lint checks share: pod classes, other possible peers, and the pods that each policy selects. */
 
 import { addToGroup, groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import { isTerminated } from '#network/policy/evaluate/endpoint-facts'
 import { classOf, type PolicyIndex } from '#network/policy/evaluate/prepare-policies'
@@ -16,6 +17,8 @@ export type LintContext = {
   readonly policyIndex: PolicyIndex
   /** If set, a finding does not conclude anything from a pod or a namespace that the input lacks. */
   readonly isPartial?: boolean
+  /** The policies to examine. */
+  readonly policies: readonly CompiledPolicy[]
   readonly pods: readonly PodClass[]
   /** Nodes, and one address from each external range. */
   readonly others: readonly EndpointClass[]
@@ -27,7 +30,9 @@ export type LintContext = {
   readonly match: (peer: PeerMatch, of: EndpointClass) => MatchCertainty
 }
 
-export function createLintContext(policyIndex: PolicyIndex): LintContext {
+export const lintContextOf = memoize(createLintContext)
+
+function createLintContext(policyIndex: PolicyIndex): LintContext {
   const { cluster, semantics } = policyIndex
   const running = [...cluster.pods.values()].filter((pod) => !isTerminated(pod))
   const members = groupBy(running, (pod) => classOf(policyIndex, { kind: 'pod', pod }))
@@ -43,6 +48,7 @@ export function createLintContext(policyIndex: PolicyIndex): LintContext {
   const subjects = groupBy(selected, ({ policy }) => policy)
   return {
     policyIndex,
+    policies: policyIndex.policies,
     pods,
     others: [...new Set([...nodes, ...addresses])],
     subjectsOf: (policy) => subjects.get(policy)?.map(({ one }) => one) ?? [],

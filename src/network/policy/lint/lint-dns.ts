@@ -16,12 +16,13 @@ export function lintDns(context: LintContext): readonly Finding[] {
   const dns = clusterDnsAccess(context.policyIndex)
   const resolver = context.policyIndex.semantics.view?.resolver
   const blocked = new Map<CompiledPolicy, { readonly names: string[]; readonly protocols: Set<string> }>()
+  const examined = new Set(context.policies)
   for (const subject of context.pods) {
     if (dns.servers.includes(subject.endpoint)) continue
     const policies = context.policiesOf(subject, 'egress')
     const isolating = policies.find(({ isolates }) => isolates)
     const isOpen = policies.some(({ rules }) => rules.some(({ action }) => action === 'allow'))
-    if (isolating === undefined || !isOpen || allowsOnlyApiServer(policies)) continue
+    if (isolating === undefined || !examined.has(isolating) || !isOpen || allowsOnlyApiServer(policies)) continue
     const closed = protocols.filter((protocol) => !dns.isReachedBy(subject.endpoint, protocol))
     if (closed.length === 0) continue
     const entry = blocked.get(isolating) ?? { names: [], protocols: new Set() }

@@ -11,7 +11,7 @@ import { lintFinding } from '../findings'
 import type { LintContext, PodClass } from './lint-context'
 
 export function lintPorts(context: LintContext): readonly Finding[] {
-  return context.policyIndex.policies.flatMap((policy) =>
+  return context.policies.flatMap((policy) =>
     policy.rules.flatMap((rule) => {
       // Skip deny rules, where an unused port is a harmless precaution.
       if (rule.ports === 'any' || rule.action !== 'allow') return []

@@ -22,7 +22,7 @@ const fromElsewhere = 'but such pods can come from elsewhere'
 
 export function lintSelectors(context: LintContext): readonly Finding[] {
   const seen = new Set<string>()
-  return context.policyIndex.policies.flatMap((policy) => [
+  return context.policies.flatMap((policy) => [
     ...lintSubject(context, policy, seen),
     ...policy.rules.flatMap(({ peers }) => (peers === 'any' ? [] : lintPeers(context, policy, peers))),
   ])
