@@ -119,14 +119,17 @@ test('the writer and the check import nothing of the review, also indirectly', (
   expect(paths.filter((path) => /^src\/policies\/(?:needs|items|assessment|plans|review)\//.test(path))).toEqual([])
 })
 
-test('only the parser and the upgrade read the lines of an earlier format', () => {
-  const readers = files.filter(({ text }) =>
-    /\b(?:linesOfMarks|markedAccessIn|parseOlderLine|olderRows|\.olderNamespaces)\b/.test(text),
-  )
-  const permitted =
-    /^src\/policies\/(?:(?:store|plans)\/upgrade\/|files\/older-rules|store\/(?:lines\/older-line|access-file|print-access-file|join-decisions))/
-  expect(readers.length).toBeGreaterThan(0)
-  expect(readers.map(({ path }) => path).filter((path) => !permitted.test(path))).toEqual([])
+test('only the edges import what knows an earlier format', () => {
+  const isUpgrade = (path: string): boolean => /^src\/policies\/(?:store\/)?upgrade\//.test(path)
+  const short = (path: string): string => path.replace(/^src\/policies\/|\.ts$/g, '')
+  const entering = imports.filter(({ from, to }) => isUpgrade(to) && !isUpgrade(from.path))
+  expect([...new Set(entering.map(({ from, to }) => `${short(from.path)} imports ${short(to)}`))].sort()).toEqual([
+    'review/known-objects imports upgrade/upgrade-files',
+    'review/review-cluster imports upgrade/upgrade-files',
+    'store/access-file imports store/upgrade/older-content',
+    'store/join-decisions imports store/upgrade/older-content',
+    'store/print-access-file imports store/upgrade/older-content',
+  ])
 })
 
 test('only print and handwritten edit a policy', () => {

@@ -221,6 +221,13 @@ describe('a repository of 0.11.0', () => {
     expect(read('policies/portolan-access.txt')).toMatch(/^format 3$/m)
   })
 
+  test('follows its lines once converted, although a handwritten policy has the rule of its group', async () => {
+    const { review, run } = released('edited', 'search')
+    expect((await review()).items.map(({ code }) => code)).not.toContain('files-conflict')
+    await review('--never', 'shop/db -> 10.99.0.0/16')
+    expect(await run('policy compile ./policies --check --from ./objects.yaml')).toMatchObject({ code: 0, err: '' })
+  })
+
   test('loses the rules of its group without their flows, also in a handwritten policy', async () => {
     const { later, text, evaluate } = released('edited', 'search')
     const ofGroup = 'matchLabels: {role: search}'

@@ -80,8 +80,6 @@ export type AccessLine = AccessSet & LineFacts
 export type StoredAccess = {
   /** The namespaces of which it has all the access that Portolan's policies allowed at its last write. */
   readonly namespaces: readonly string[]
-  /** Those among them whose lines are of format 1. Such a line can be wider than its rules, and is never compiled. */
-  readonly olderNamespaces?: readonly string[]
   readonly lines: readonly AccessLine[]
 }
 

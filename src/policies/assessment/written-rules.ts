@@ -12,29 +12,23 @@ import { compareWith, containsEnd, within } from '#policies/access/beyond'
 import { indexServingRules } from '#policies/access/join-access'
 import { idsOfAccess, idsOfNeed } from '#policies/decisions/ids'
 import { linesWithId } from '#policies/decisions/stored-ends'
-import { type HasWrittenRule, homeOf, type Need, namespacesOf } from '#policies/needs/need'
+import { type HasWrittenRule, homeOf, type Need } from '#policies/needs/need'
 import type { Decisions } from '#policies/store/decisions'
 import { decisionsOfWorkspace } from '#policies/store/join-decisions'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
-import { linesMarkedWith } from '#policies/store/upgrade/lines-of-comments'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles } from '#policies/store/workspace'
 
-type DecidedFiles = { readonly workspace: Workspace; readonly decisions: Decisions }
-
-/** Returns the allowed access with any of these ids. The comments of rules count only if none is stored. */
-export function allowedLinesOf(
-  { workspace, decisions }: DecidedFiles,
-  namespaces: readonly string[],
-  ids: readonly string[],
-): readonly AccessLine[] {
-  const stored = ids.flatMap((id) => linesWithId(decisions, id)).filter(({ verb }) => verb !== 'deny')
-  return stored.length > 0 ? stored : linesMarkedWith(workspace, namespaces, ids)
+function allowedLinesOf(decisions: Decisions, ids: readonly string[]): readonly AccessLine[] {
+  return ids.flatMap((id) => linesWithId(decisions, id)).filter(({ verb }) => verb !== 'deny')
 }
 
 /** Returns the access that the user has allowed for a need. A need that only passes through the rule of another has none. */
-export function allowedLinesOfNeed(files: DecidedFiles, need: Need): readonly AccessLine[] {
-  return allowedLinesOf(files, namespacesOf(need), idsOfAccess(need))
+export function allowedLinesOfNeed(
+  { decisions }: { readonly decisions: Decisions },
+  need: Need,
+): readonly AccessLine[] {
+  return allowedLinesOf(decisions, idsOfAccess(need))
 }
 
 /** Returns a test for the connections that were allowed, which also holds after their server has moved. */
@@ -42,7 +36,7 @@ export function findWrittenRules(workspace: Workspace): HasWrittenRule {
   const decisionsOnce = memoize(decisionsOfWorkspace)
   return (need, address) => {
     const namespace = homeOf(need)
-    const lines = allowedLinesOf({ workspace, decisions: decisionsOnce(workspace) }, [namespace], idsOfNeed(need))
+    const lines = allowedLinesOf(decisionsOnce(workspace), idsOfNeed(need))
     if (lines.length === 0) return false
     const [wanted] = rangeEnds([address ?? ''])
     const hasAddress = ({ server }: Access): boolean => wanted === undefined || containsEnd(wanted, server)

@@ -2,8 +2,8 @@
 
 import { memoize, once } from '#base/memoize'
 import { workloadsOf } from '#policies/files/deployed-objects'
-import { knownObjectsOf } from '#policies/plans/known-objects'
 import { printOwner } from '#policies/record/pod-owners'
+import { knownObjectsOf } from '#policies/review/known-objects'
 import type { LabeledWorkload } from '#policies/source/former-workload'
 import { withFormerPods } from '#policies/source/former-workload'
 import type { KnownPods, PodsInput } from '#policies/source/match-pods'

@@ -16,7 +16,6 @@ import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { workloadEnd } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { itemId } from '#policies/store/item-id'
-import { linesOfComments } from '#policies/store/upgrade/lines-of-comments'
 import { counterpartOf, needsOfOwner, type Replacement } from './replacements'
 import { selectsOnly } from './rule-ends'
 
@@ -24,18 +23,17 @@ export type InheritedLine = { readonly former: AccessLine; readonly line: Access
 
 /** Returns each allowed or waiting line of the former workload that still has its rules, with the same for the successor. */
 export function inheritedLinesOf(assessment: ClusterAssessment, replacement: Replacement): readonly InheritedLine[] {
-  const { decisions, workspace, inventory } = assessment
+  const { decisions, inventory } = assessment
   const { former, successor } = replacement
   const isFormer = isOnlyOf(assessment, former)
   const renameEnds = (ends: readonly AccessEnd[]): readonly AccessEnd[] =>
     ends.some(isFormer) ? endsOfOwner(inventory, successor) : ends
-  const older = linesOfComments(workspace, decisions.access, [former.namespace])
   const recorded = new Map(
     needsOfOwner(assessment, former).flatMap((need) =>
       [undefined, need.bundle?.widening].map((widening) => [idOfAccess(need, widening), { need, widening }] as const),
     ),
   )
-  return [...decisions.access.lines, ...older]
+  return decisions.access.lines
     .filter(
       ({ verb, by, id }) => verb !== 'deny' && !ofManyWorkloads.includes(by) && decisions.byId.get(id)?.verb !== 'deny',
     )

@@ -13,7 +13,6 @@ import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { linesOfWait } from '#policies/decisions/stored-ends'
 import { type End, homeOf, isCurrent, isPrediction, keyOfNeed, type Need, workloadEnd } from '#policies/needs/need'
 import { selectionOf } from '#policies/record/select-pods'
-import { linesOfComments } from '#policies/store/upgrade/lines-of-comments'
 import { closableParts, closesOneEnd } from './closable-parts'
 import type { Item, RulePart } from './item'
 import { accessOfParts, partsOfAccess } from './part-access'
@@ -90,8 +89,7 @@ export function storedPartsToBlock(
     .filter((namespace) => isHeld(assessment, namespace))
     .flatMap((namespace) => {
       const view = viewOf(assessment, namespace)
-      const older = linesOfComments(workspace, decisions.access, [namespace], [id])
-      const others = [...decisions.access.lines, ...older].filter((line) => !ownIds.has(line.id))
+      const others = decisions.access.lines.filter((line) => !ownIds.has(line.id))
       const needed = new Set(rulesServingIn(workspace, namespace, allowedBy(others)))
       return [...groupBy(rulesServingIn(workspace, namespace, access), ({ direction }) => direction)].map(
         ([direction, serving]) => {

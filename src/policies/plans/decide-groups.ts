@@ -28,7 +28,6 @@ import type { LabeledPods } from '#policies/record/pod-groups'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { Permit } from '#policies/store/permits'
 import { keyOfPermit, namespaceOfPermit } from '#policies/store/permits'
-import type { Workspace } from '#policies/store/workspace'
 import type { LineEdit } from '#policies/write/line-edit'
 import { allowEdits } from '#policies/write/line-edit'
 import type { ChoiceSetting, TakenChoices } from './choice-step'
@@ -43,7 +42,7 @@ import { asOnlyForGroup, scopesOf, withGroupsOfDenial, withGroupsOfEnds } from '
 import { endedWideAcceptances } from './open-questions'
 import { currentLinesOf, storedLinesOf } from './stored-lines'
 import { permitsForGroupsOfNotes } from './widen-unruled'
-import { adoptNamespaces, writeEdits } from './write-edits'
+import { writeEdits } from './write-edits'
 
 /** States and withdraws the groups of a command. The needs are then built anew. */
 export function takeGroups(
@@ -86,7 +85,7 @@ function withNeedsOf<Given extends Item>(assessment: ClusterAssessment, item: Gi
 
 function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: Assessor): Edited {
   const { stated, removed } = chosen
-  const lines = editGroupLines({ ...given, workspace: withAdoptedMembers(given, removed) }, chosen)
+  const lines = editGroupLines(given, chosen)
   const grouped = assess(lines.workspace, given.judged)
   const left = grouped.decisions.groups.find(({ id }) => removed.some((one) => one.id === id))
   if (left !== undefined)
@@ -112,15 +111,6 @@ function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: As
     endedWideAcceptances(after, ({ key }) => ofRemoved.has(key)),
   )
   return editedSince(given.workspace, cleared.workspace)
-}
-
-/** Only the line of a group tells its rules in the files of an earlier release apart, so they are adopted before it goes. */
-function withAdoptedMembers(assessment: ClusterAssessment, removed: readonly LabeledPods[]): Workspace {
-  const namespaces = removed.length === 0 ? [] : heldNamespacesOf(assessment)
-  const isOfRemoved = namesGroupOf(removed)
-  const hasMember = (namespace: string): boolean =>
-    storedLinesOf(viewOf(assessment, namespace)).permits.some(({ facts }) => isOfRemoved(facts))
-  return adoptNamespaces(assessment, namespaces.filter(hasMember)).workspace
 }
 
 function namesGroupOf(sets: readonly LabeledPods[]): (facts: LineFacts) => boolean {

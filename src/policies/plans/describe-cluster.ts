@@ -11,12 +11,13 @@ import type { Assessed } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
 import { ownersWithTitle } from '#policies/decisions/owners-by-title'
 import { isGone } from '#policies/needs/lifetime'
-import { platformOfRules } from '#policies/plans/upgrade/platform-of-rules'
 import { servedPortsOf } from '#policies/reach/service-ports'
 import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
+import type { NamespaceLines } from '#policies/store/permits'
 import { factsOfDns } from '#policies/store/platform'
 import { permitsForDns } from './permits-of-rules'
+import { platformOfRules } from './platform-of-rules'
 import { storedLinesOf } from './stored-lines'
 import { selectorEndOf } from './workload-ends'
 
@@ -33,7 +34,7 @@ export function workloadFinderOf(assessment: ClusterAssessment): WorkloadFinder 
 }
 
 /** Only a command that has read the cluster updates the platform. */
-export function platformLineOf(view: Assessed): PlatformLine {
+export function platformLineOf(view: Assessed, lines?: NamespaceLines): PlatformLine {
   const stored = storedPlatformOf(view)
   if (stored !== undefined && !showsPlatform(view)) return stored
   const { context, namespace } = view
@@ -42,7 +43,7 @@ export function platformLineOf(view: Assessed): PlatformLine {
   const mesh = meshOf(context.cluster)
   return {
     ...platform,
-    ...(!isRunningCluster(view) && platformOfRules(view, storedLinesOf(view))),
+    ...(!isRunningCluster(view) && platformOfRules(view, lines ?? storedLinesOf(view))),
     kind: stored?.kind ?? kind,
     allowsNames: canAllowNames(context),
     dns: { servers: distinctEnds(queries.map(({ server }) => server)), ports: queries.flatMap(({ ports }) => ports) },

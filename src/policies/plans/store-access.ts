@@ -1,4 +1,4 @@
-/** Stores the lines that a command has left, and converts each directory that it has changed to the present format. */
+/** Stores the lines that a command has left in each directory that it has changed. */
 
 import { groupBy } from '#base/group-by'
 import { directions } from '#policies/access/access'
@@ -19,49 +19,52 @@ import type { StoredFile } from '#policies/store/decision-store'
 import { homeFileOf, parseAccessOf, parseTextOf } from '#policies/store/decision-store'
 import type { Permit } from '#policies/store/permits'
 import { keyOfPermit } from '#policies/store/permits'
-import type { Workspace } from '#policies/store/workspace'
+import type { AdoptedLines, Workspace } from '#policies/store/workspace'
 import { accessFileOf, isConverted, rememberedDirections, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { platformLineOf, workloadFinderOf } from './describe-cluster'
-import { answeredLinesOf, storedLinesOf } from './stored-lines'
+import { answeredLinesOf } from './stored-lines'
 import { withWaits } from './wait-lines'
 
 /**
  * `views` are those of the namespaces that the command has decided something for. `given` has the files before it.
- * A conversion stores a namespace that has no line too.
+ * `firstLinesOf` is for namespaces without a `namespace` line, which then get one also if they have no other.
  */
 export function storeAccess(
   given: Workspace,
   assessment: ClusterAssessment,
   views: readonly Assessed[],
   workspace: Workspace,
-  { isConversion = false }: { readonly isConversion?: boolean } = {},
+  firstLinesOf?: (view: Assessed) => AdoptedLines,
 ): Workspace {
   const homes = groupBy(views, (view) => (accessFileOf(workspace, view.namespace) ?? homeFileOf(view.input)).path)
   const setting = storeSettingOf(assessment)
   const files: StoredFile[] = []
   for (const [path, { file, isOwn }] of storeOf(workspace)) {
     const sharing = homes.get(path) ?? []
-    const namespaces = sharing.map(storedNamespaceOf)
+    const namespaces = sharing.map((view) => storedNamespaceOf(view, (firstLinesOf ?? answeredLinesOf)(view)))
     const isEdited = isOwn === true && file.text !== storeOf(given).get(path)?.file.text
     if (
-      (!isConversion || sharing.length === 0) &&
+      (firstLinesOf === undefined || sharing.length === 0) &&
       namespaces.every(isEmpty) &&
       !(isEdited && hasStatements(file)) &&
       (sharing.length === 0 || file.access === undefined)
     )
       continue
     const [first] = sharing
-    const stored = storeLines(file, namespaces, { ...setting, platform: first && platformLineOf(first) })
+    const stored = storeLines(file, namespaces, {
+      ...setting,
+      platform: first && platformLineOf(first, firstLinesOf?.(first)),
+    })
     if (stored.text !== file.text || stored.access !== file.access) files.push(stored)
   }
   return withStoredFiles(workspace, files)
 }
 
-/** Returns the files with those of the namespaces in the present format that lack it. No rule changes. */
-export function convertNamespaces(assessment: ClusterAssessment, namespaces: readonly string[]): Workspace {
+/** Returns the files with a `namespace` line for each of these that lacks one. No rule changes. */
+export function addNamespaces(assessment: ClusterAssessment, namespaces: readonly string[]): Workspace {
   const { workspace } = assessment
   const views = namespaces.flatMap((name) => (isConverted(workspace, name) ? [] : viewOf(assessment, name)))
-  return views.length === 0 ? workspace : storeAccess(workspace, assessment, views, workspace, { isConversion: true })
+  return views.length === 0 ? workspace : storeAccess(workspace, assessment, views, workspace, answeredLinesOf)
 }
 
 function isEmpty({ lines, line }: StoredNamespace): boolean {
@@ -73,21 +76,21 @@ function hasStatements(file: StoredFile): boolean {
   return groups.length > 0 || patterns.some(({ verb }) => verb === 'allow')
 }
 
-function storedNamespaceOf(view: Assessed): StoredNamespace {
+function storedNamespaceOf(view: Assessed, given: AdoptedLines): StoredNamespace {
   const { namespace, workspace, input } = view
   const target = targetOfView(view)
   const stored = parseAccessOf(accessFileOf(workspace, namespace) ?? homeFileOf(input)).context.namespaces.get(
     namespace,
   )
   const line = namespaceLineOf(target, stored, rememberedDirections(namespace, input))
-  const lines = withWaits(view, answeredLinesOf(view))
+  const lines = withWaits(view, given)
   const decided = new Set([
     ...lines.permits.map((permit) => keyOfPermit(permit)),
     ...lines.notes.map(({ verb, id }) => `${verb} ${id}`),
   ])
   const isUndecided = (permit: Permit): boolean =>
     !decided.has(keyOfPermit(permit)) && !decided.has(`deny ${permit.facts.id}`)
-  return { target, line, lines, disabled: storedLinesOf(view).disabled?.filter(isUndecided) ?? [] }
+  return { target, line, lines, disabled: given.disabled?.filter(isUndecided) ?? [] }
 }
 
 function storeSettingOf(assessment: ClusterAssessment): Omit<StoreSetting, 'platform'> {

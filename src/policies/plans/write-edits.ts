@@ -31,31 +31,19 @@ import { editsOfKind } from '#policies/write/line-edit'
 import { refusalOfOverwrite, refusalOfWrite } from '#policies/write/refuse-edits'
 import { rewriteNamespace } from '#policies/write/rewrite-namespace'
 import { workloadFinderOf } from './describe-cluster'
-import { convertNamespaces } from './store-access'
+import { addNamespaces } from './store-access'
 import { currentLinesOf, storedLinesOf, storedRulesOf, withoutDeniedWaits } from './stored-lines'
 
 /** Returns the files with the edits in their lines, and with the policies that those compile to. */
 export function writeEdits(assessment: ClusterAssessment, edits: readonly LineEdit[]): Edited {
-  return writeNamespaces(
-    assessment,
-    groupBy(edits, ({ namespace }) => namespace),
-  )
-}
-
-/** Gives namespaces of an earlier release their lines, and prints their policies from those. */
-export function adoptNamespaces(assessment: ClusterAssessment, namespaces: readonly string[]): Edited {
-  const older = namespaces.filter((name) => !isConverted(assessment.workspace, name))
-  return writeNamespaces(assessment, new Map(older.map((name) => [name, []])))
-}
-
-function writeNamespaces(assessment: ClusterAssessment, byNamespace: ReadonlyMap<string, readonly LineEdit[]>): Edited {
-  const converted = convertNamespaces(assessment, [...byNamespace.keys()])
+  const byNamespace = groupBy(edits, ({ namespace }) => namespace)
+  const added = addNamespaces(assessment, [...byNamespace.keys()])
   const writes = [...byNamespace].map(([namespace, own]) => {
-    const { write, refusal } = writeOfEdits(viewOf(assessment, namespace), converted, own, [])
+    const { write, refusal } = writeOfEdits(viewOf(assessment, namespace), added, own, [])
     if (refusal !== undefined) throw refusal
     return write
   })
-  return editedSince(assessment.workspace, withoutEmptyFiles(assessment.workspace, run(assessment, converted, writes)))
+  return editedSince(assessment.workspace, withoutEmptyFiles(assessment.workspace, run(assessment, added, writes)))
 }
 
 /** `edits` has the rules that the default deny needs. */
@@ -76,17 +64,17 @@ export function writeDefaultDenies(
   // The default deny of a template is only assumed, so it gets no line.
   const isTemplate = ({ namespace }: { readonly namespace: string }): boolean =>
     viewOf(assessment, namespace).parsed.templated.length > 0
-  const converted = convertNamespaces(
+  const added = addNamespaces(
     assessment,
     closed.flatMap((one) => (isTemplate(one) ? [] : one.namespace)),
   )
   const all = closed.map(({ namespace, closes, edits }) =>
-    writeOfEdits(viewOf(assessment, namespace), converted, edits, closes),
+    writeOfEdits(viewOf(assessment, namespace), added, edits, closes),
   )
   const writes = all.map(({ write }) => write)
   const written = run(
     assessment,
-    converted,
+    added,
     writes.filter((write) => !isTemplate(write)),
   )
   const assumed = new Map(writes.filter(isTemplate).map((write) => [write.namespace, write]))
@@ -109,16 +97,16 @@ function run(assessment: ClusterAssessment, workspace: Workspace, writes: readon
     : writeLines(workspace, writes, { findWorkloads: workloadFinderOf(assessment) })
 }
 
-/** `converted` has the lines of the namespace in the present format. */
+/** `added` has the `namespace` line, also before the first write. */
 function writeOfEdits(
   view: Assessed,
-  converted: Workspace,
+  added: Workspace,
   edits: readonly LineEdit[],
   closes: readonly Direction[],
 ): { readonly write: NamespaceWrite; readonly refusal: Error | undefined } {
   const { namespace, workspace, decisions, input } = view
   const target = targetOfView(view)
-  const stored = compiledNamespaceOf(converted, namespace)
+  const stored = compiledNamespaceOf(added, namespace)
   const before = storedLinesOf(view)
   const current =
     stored === undefined || isConverted(workspace, namespace)

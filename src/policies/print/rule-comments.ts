@@ -5,7 +5,7 @@ import { compareText } from '#base/text'
 import type { LineFacts } from '#policies/access/access-line'
 import { accessFile } from '#policies/access/access-line'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
-import { bulkNote, hasMark, markOf } from '#policies/files/older-rules'
+import { bulkNote, hasMark, markOf } from '#policies/files/rule-marks'
 import { dnsTitle } from '#policies/store/end-titles'
 
 export function commentsOfRule({ permits, lookup }: CompiledRule): readonly string[] {

@@ -1,6 +1,7 @@
 /** Compares the lines of a namespace with the rules of Portolan's policies, in both directions. */
 
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { accessIn, directions, peerSideOf, subjectSideOf } from '#policies/access/access'
 import { allowedBy } from '#policies/access/access-line'
@@ -11,8 +12,8 @@ import { compile } from '#policies/compile/compile'
 import type { CompiledRule, RuleHome } from '#policies/compile/compiled-rule'
 import { keyOfPlaced } from '#policies/compile/compiled-rule'
 import { homeOfPermit } from '#policies/compile/permit-forms'
-import type { MarkedAccess } from '#policies/files/older-rules'
-import { findMarkedAccess } from '#policies/files/older-rules'
+import type { MarkedAccess } from '#policies/files/rule-marks'
+import { findMarkedAccess } from '#policies/files/rule-marks'
 import type { NamespaceLine } from '#policies/store/lines/namespace-line'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { hasOwnDefaultDeny } from './namespace-state'
@@ -50,7 +51,7 @@ export function compareRules(target: ReconcileTarget, lines: NamespaceLines): Om
   const own = writtenRulesOf(target).filter(({ home }) => home.kind !== 'host')
   const present = new Set(own.map((rule) => keyOfPlaced(rule)))
   const absent = [...compiled.rules].flatMap(([key, rule]) =>
-    present.has(key) || rule.home.kind === 'host' ? [] : rule,
+    present.has(key) || rule.home.kind === 'host' || isHostedForGroup(target, compiled, rule) ? [] : rule,
   )
   const others = beyond(
     own.filter((rule) => !compiled.rules.has(keyOfPlaced(rule)) && !compiled.covered.has(keyOfPlaced(rule))),
@@ -79,6 +80,27 @@ export function compareRules(target: ReconcileTarget, lines: NamespaceLines): Om
     inexpressible: exceeding.filter((rule) => !isExpressible(rule)),
   }
 }
+
+/** True if a handwritten policy has the rule of the same decisions for a group. Portolan's own is needed only once that goes. */
+function isHostedForGroup(target: ReconcileTarget, { rules }: Compilation, rule: CompiledRule): boolean {
+  const hosted = hostedForGroups(rules).filter(({ permits }) =>
+    rule.permits.some(({ facts }) => permits.some((permit) => permit.facts.id === facts.id)),
+  )
+  if (hosted.length === 0) return false
+  const keys = new Set(hosted.map((one) => keyOfPlaced(one)))
+  return (
+    within(
+      [rule],
+      writtenRulesOf(target).filter((written) => keys.has(keyOfPlaced(written))),
+    ).length > 0
+  )
+}
+
+const hostedForGroups = memoize((rules: Compilation['rules']) =>
+  [...rules.values()].filter(
+    ({ home, permits }) => home.kind === 'host' && permits.some(({ facts }) => facts.scope === 'group'),
+  ),
+)
 
 /** The default deny covers a workload's copy of the DNS rule, which has no permits. A policy that gains egress rules still gets it. */
 function withDnsCopies(missing: readonly CompiledRule[], absent: readonly CompiledRule[]): readonly CompiledRule[] {

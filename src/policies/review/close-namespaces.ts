@@ -1,5 +1,6 @@
 /** Assumes the default deny of some namespaces, lists their items, and applies the user's decisions. */
 
+import type { Finding } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Instant } from '#flows/instant'
@@ -80,6 +81,8 @@ export type Outcome = Omit<Listing, 'items'> &
     /** The directions whose default deny is still only assumed. */
     readonly assumed: ClosedDirections
     readonly edited: Edited
+    /** By namespace: what its files contradicted before they were converted. */
+    readonly upgradeNotes?: ReadonlyMap<string, readonly Finding[]>
     /** Set if only what needs no traffic was judged. */
     readonly isUnrecorded?: true
     /** The ids of the items that `listsUnjudged` has added. They do not affect the status. */

@@ -37,7 +37,6 @@ import type { Outcome, ReviewOptions } from './close-namespaces'
 import { earlyCallNotes } from './early-call-notes'
 import { idleConnectionNote } from './idle-connection-note'
 import { copyNotes } from './keep-copies-current'
-import { unlistedWaitNotes } from './line-notes'
 import { missingNamesNote } from './missing-names-note'
 import { oppositeAnswerNotes } from './opposite-answer-notes'
 import { passageNotes } from './passage-notes'
@@ -97,7 +96,7 @@ export function reviewNotes(
     ...passageNotes(assessed),
     ...copyNotes(assessed),
     ...oppositeAnswerNotes(assessed),
-    ...unlistedWaitNotes(assessed),
+    ...(outcome.upgradeNotes?.get(namespace) ?? []),
     ...deletedClients(assessed),
     ...unreadNotes(assessed),
     ...chartTemplateNote(outcome.edited, assessed),

@@ -5,12 +5,12 @@ import { printDay } from '#flows/instant'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { presentTimeOf } from '#policies/decisions/waits'
 import type { Choices } from '#policies/plans/choose-items'
-import { knownObjectsOf } from '#policies/plans/known-objects'
 import { editedSince } from '#policies/reconcile/edited-since'
 import type { LinesSetting } from '#policies/source/lines-setting'
 import { removeConnection } from '#policies/source/remove-lines'
 import { setLines } from '#policies/source/set-lines'
 import type { Outcome } from './close-namespaces'
+import { knownObjectsOf } from './known-objects'
 
 /** `review` takes the files with these lines. */
 export function withSetLines(

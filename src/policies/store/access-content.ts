@@ -1,8 +1,8 @@
 /** What a write stores in `portolan-access.txt`. */
 
 import type { AccessLine } from '#policies/access/access-line'
-import type { Annotated } from './access-file'
 import type { StatedGroup } from './decisions'
+import type { Annotated } from './line-fields'
 import type { WorkloadFinder } from './lines/choose-workloads'
 import type { NamespaceLine } from './lines/namespace-line'
 import type { PlatformLine } from './lines/platform-line'

@@ -4,25 +4,26 @@ import { didYouMean } from '#base/closest-name'
 import { groupBy } from '#base/group-by'
 import { once } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
-import { directions, namespaceOfEnd } from '#policies/access/access'
+import { directions } from '#policies/access/access'
 import type { AccessLine, StoredAccess } from '#policies/access/access-line'
 import { accessVerbs } from '#policies/access/access-line'
+import type { OlderContent } from '#policies/store/upgrade/older-content'
+import { isOlderRow, linesOfOlderContent, splitOlderContent } from '#policies/store/upgrade/older-content'
 import type { StatedGroup } from './decisions'
 import { decisionsFile } from './decisions'
 import { parseGroupLine, rowsOf } from './decisions-text'
+import type { Annotated, Statement } from './line-fields'
 import { choiceOf, parseFormat, parsingOnce, rejectUnreadableLine, splitAtFields, splitVerb } from './line-fields'
 import { linesOfRow } from './lines/expand-row'
 import { linesOfStated, statedPatternsOf } from './lines/expand-stated'
 import type { NamespaceLine } from './lines/namespace-line'
 import { deniesByDefault, dnsLinesOf, parseNamespaceLine } from './lines/namespace-line'
-import { isOlderLine, parseOlderLine } from './lines/older-line'
 import { parsePlatformLine, unknownPlatform } from './lines/platform-line'
 import type { LineContext } from './lines/resolve-word'
 import type { Row } from './lines/row'
 import { isPlainRow, isStatedRow, parseRow, printRow, rowOfPattern } from './lines/row'
 import { indexWorkloads, parseWorkloadLine } from './lines/workload-line'
 import type { StatedPattern } from './pattern-decisions'
-import { linesOutside } from './permits'
 
 export const accessFormat = 3
 
@@ -32,6 +33,7 @@ export type AccessOutline = Omit<StoredAccess, 'lines'> & {
   readonly format: number | undefined
   /** `namespaces` has only those whose lines are of the present format. */
   readonly context: LineContext
+  readonly older: OlderContent
   readonly hasPlatform: boolean
   /** The `allow`, `wait` and `deny` lines. */
   readonly connections: readonly Statement[]
@@ -45,14 +47,10 @@ export type AccessOutline = Omit<StoredAccess, 'lines'> & {
 export type AccessFile = Omit<AccessOutline, 'connections'> &
   StoredAccess & {
     readonly rows: readonly StoredRow[]
-    readonly olderRows: readonly (Annotated & { readonly line: AccessLine })[]
     readonly patterns: readonly StatedPattern[]
     /** The lines that can affect others, such as denials, waits and answers. `lines` also expands the plain rows. */
     readonly decisiveLines: readonly AccessLine[]
   }
-
-/** One line, without its remark. `comments` are the lines directly above it. */
-export type Annotated = { readonly text: string; readonly remark: string; readonly comments: readonly string[] }
 
 export type StoredRow = Annotated & {
   readonly row: Row
@@ -62,9 +60,6 @@ export type StoredRow = Annotated & {
   readonly patterns: readonly StatedPattern[]
   readonly lines: readonly AccessLine[]
 }
-
-/** A line of the file after its verb was read. */
-type Statement = Omit<Annotated, 'remark'> & { readonly verb: string; readonly rest: string; readonly place: string }
 
 export const accessHeader = '# Who may call whom. After an edit, run: portolan policy compile'
 
@@ -76,10 +71,16 @@ export function parseAccessFile(text: string, path: string): AccessFile {
 }
 
 export function parseAccessOutline(text: string, path: string): AccessOutline {
-  const { statements, comments } = splitStatements(text, path)
+  const { statements: all, comments } = splitStatements(text, path)
+  const stated = all.flatMap(({ verb, rest, place }) =>
+    verb === 'format' ? parseFormat(rest, accessFormat, place) : [],
+  )
+  const versions = stated.length > 0 || all.length === 0 ? stated : [formatOfTypedFile(all, path)]
+  const { present: statements, older } = splitOlderContent(
+    all,
+    versions.includes(accessFormat) ? undefined : Math.min(...versions),
+  )
   const byVerb = groupBy(statements, ({ verb }) => verb)
-  const stated = (byVerb.get('format') ?? []).map(({ rest, place }) => parseFormat(rest, accessFormat, place))
-  const versions = stated.length > 0 || statements.length === 0 ? stated : [formatOfTypedFile(statements, path)]
   const unknown = statements.find(({ verb }) => !verbs.includes(verb))
   if (unknown !== undefined) throw unknownVerbError(unknown)
   const format = versions.length === 0 ? undefined : Math.max(...versions)
@@ -93,24 +94,24 @@ export function parseAccessOutline(text: string, path: string): AccessOutline {
       if (remark !== '' || statement.comments.length > 0) notes.set(keyOfHead(statement.text), { ...statement, remark })
       return line
     })
-  const { present, older } = splitNamespaces(byVerb.get('namespace') ?? [], versions)
   const [platform] = parseHeads(byVerb.get('platform') ?? [], ({ rest, place }) =>
     parsePlatform(rest.replace(/^\|/, ''), place),
   )
   const context: LineContext = {
     platform: platform ?? unknownPlatform,
-    namespaces: joinNamespaces(parseHeads(present, ({ rest, place }) => parseNamespaceLine(rest, place))),
+    namespaces: joinNamespaces(
+      parseHeads(byVerb.get('namespace') ?? [], ({ rest, place }) => parseNamespaceLine(rest, place)),
+    ),
     workloads: indexWorkloads(
       parseHeads(byVerb.get('workload') ?? [], ({ rest, place }) => parseWorkload(rest, place)),
     ),
   }
   const groups = parseHeads(byVerb.get('group') ?? [], ({ rest, place }) => parseGroupLine(rest, place))
   for (const statement of byVerb.get('format') ?? []) comments.push(...statement.comments)
-  const unconverted = [...older.keys()].filter((name) => !context.namespaces.has(name))
   return {
     format,
-    namespaces: [...context.namespaces.keys(), ...unconverted],
-    olderNamespaces: unconverted.filter((name) => older.get(name) === 1),
+    namespaces: [...new Set([...context.namespaces.keys(), ...older.formats.keys()])],
+    older,
     context,
     hasPlatform: platform !== undefined,
     connections: statements.filter(({ verb }) => accessVerbs.some((one) => one === verb)),
@@ -131,32 +132,22 @@ export function expandOutline(
   { connections, ...outline }: AccessOutline,
   parsed: readonly StoredRow[] = [],
 ): AccessFile {
-  const { context, namespaces } = outline
+  const { context, older } = outline
   const limit = limitCombinations()
   for (const { row, place } of parsed) limit(combinationsOf(row), place)
-  const further = connections.filter(({ text }) => !isOlderLine(text)).slice(parsed.length)
+  const further = connections.slice(parsed.length)
   const rows = [...parsed, ...further.map((statement) => parseStoredRow(context, statement, limit))]
-  const olderRows = connections.flatMap((statement) => {
-    if (!isOlderLine(statement.text)) return []
-    const line = parseOlderLine(statement.text, statement.place)
-    limit(line.clients.length * line.servers.length * line.ports.length, statement.place)
-    return { ...statement, remark: '', line }
-  })
-  const unconverted = namespaces.filter((name) => !context.namespaces.has(name))
+  for (const { line } of older.rows)
+    limit(line.clients.length * line.servers.length * line.ports.length, line.place ?? '')
   const linesWith = (some: readonly StoredRow[]): readonly AccessLine[] => [
     ...[...context.namespaces.values()].flatMap((line) => dnsLinesOf(line, context.platform)),
     ...some.flatMap((row) => row.lines),
-    ...withoutConverted(
-      olderRows.map(({ line }) => line),
-      context,
-      unconverted,
-    ),
+    ...linesOfOlderContent(older, new Set(context.namespaces.keys())),
   ]
   const allLines = once(() => linesWith(rows))
   return {
     ...outline,
     rows,
-    olderRows,
     patterns: rows.flatMap(({ patterns }) => patterns),
     decisiveLines: linesWith(rows.filter(({ row }) => !isPlainRow(row))),
     get lines() {
@@ -167,7 +158,7 @@ export function expandOutline(
 
 /** A person who starts a file need not type its format. Every release has written one, so other files have lost it. */
 function formatOfTypedFile(statements: readonly Statement[], path: string): number {
-  if (statements.some(({ verb, text }) => accessVerbs.some((one) => one === verb) && isOlderLine(text)))
+  if (statements.some(isOlderRow))
     throw badRequest(`${path} lacks its format line; restore the file from version control`)
   if (!statements.some(({ verb }) => verb === 'namespace'))
     throw badRequest(
@@ -213,45 +204,10 @@ export function keyOfHead(text: string): string {
   return splitAtFields(text)[0].split(/\s+/, 2).join(' ')
 }
 
-/** Separates the namespaces whose lines still have an earlier format. A merge can keep the first line of two formats. */
-function splitNamespaces(
-  statements: readonly Statement[],
-  versions: readonly number[],
-): { readonly present: readonly Statement[]; readonly older: ReadonlyMap<string, number> } {
-  const ofFile = versions.includes(accessFormat) ? undefined : Math.min(...versions)
-  const older = new Map<string, number>()
-  const present = statements.filter(({ rest }) => {
-    const [, name = '', own] = /^(\S+)(?:\s+format\s+([12]))?$/.exec(rest) ?? []
-    const version = own === undefined ? ofFile : Number(own)
-    if (version !== undefined && name !== '') older.set(name, Math.min(version, older.get(name) ?? version))
-    return version === undefined || name === ''
-  })
-  return { present, older }
-}
-
 /** A merge can keep a namespace's line from before and after its default deny. */
 function joinNamespaces(lines: readonly NamespaceLine[]): ReadonlyMap<string, NamespaceLine> {
   const closedCount = (line: NamespaceLine): number => directions.filter((one) => deniesByDefault(line, one)).length
   return new Map(lines.toSorted((a, b) => closedCount(a) - closedCount(b)).map((line) => [line.name, line]))
-}
-
-/** An older line between two namespaces stays in the file until both are converted. It then counts only for the other one. */
-function withoutConverted(
-  lines: readonly AccessLine[],
-  { namespaces }: LineContext,
-  unconverted: readonly string[],
-): readonly AccessLine[] {
-  if (unconverted.length === 0 || namespaces.size === 0) return lines
-  const isKept = (line: AccessLine): boolean => isOfUnconverted(line, unconverted)
-  const stored = { namespaces: [...namespaces.keys(), ...unconverted], lines: lines.filter(isKept) }
-  return [...linesOutside(stored, new Set(namespaces.keys())), ...lines.filter((line) => !isKept(line))]
-}
-
-/** Only a line of format 1 has the pods of every namespace. */
-export function isOfUnconverted({ clients, servers }: AccessLine, unconverted: readonly string[]): boolean {
-  return [...clients, ...servers].some(
-    (end) => end.kind === 'pods' && unconverted.some((name) => (namespaceOfEnd(end) ?? name) === name),
-  )
 }
 
 function parseStoredRow(context: LineContext, statement: Statement, limit: Limit): StoredRow {

@@ -6,7 +6,7 @@ import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { Period } from '#flows/directory'
 import type { Instant } from '#flows/instant'
-import { accessFile, type StoredAccess } from '#policies/access/access-line'
+import { accessFile, type LineFacts, type StoredAccess } from '#policies/access/access-line'
 import { type LabeledPods, printGroup } from '#policies/record/pod-groups'
 import type { StatedPattern } from './pattern-decisions'
 import { joinPatterns } from './pattern-decisions'
@@ -146,6 +146,11 @@ export function titleOfDecision({ subject }: Pick<Decision, 'subject'>): string 
   if (typeof subject === 'string') return subject
   const { source, target, port, endPort, protocol } = subject
   return `${source} → ${target}:${port}${endPort === undefined ? '' : `-${endPort}`}${protocol === 'TCP' ? '' : `/${protocol}`}`
+}
+
+/** True for a `deny` line that holds no decision, because a person has deleted that. It only keeps its set out of a wider rule. */
+export function isUndoneDenial({ byId }: Decisions, { verb, id }: LineFacts): boolean {
+  return verb === 'deny' && byId.get(id)?.verb !== 'deny'
 }
 
 export const noDecisions = indexDecisions([])

@@ -2,18 +2,17 @@
 
 import { once } from '#base/memoize'
 import type { AccessLine } from '#policies/access/access-line'
-import { linesOfOlderWaits } from '#policies/store/upgrade/lines-of-comments'
-import { rejectLostDecisions } from '#policies/store/upgrade/second-copies'
+import { linesOfMarks, rejectLostDecisions } from '#policies/store/upgrade/older-content'
 import { answering, orphanedWaits, unansweredWaits } from './answers'
 import { closedCluster } from './closed-cluster'
 import type { StoredFile } from './decision-store'
 import { inheritedFilesOf, ownFilesOf, parseAccessOf, parseDecisionsOf, parseTextOf } from './decision-store'
-import type { Decisions } from './decisions'
+import type { Decisions, Wait } from './decisions'
 import { indexDecisions } from './decisions'
 import type { DecisionsFile } from './decisions-text'
 import { decisionsOfLines, joinDecisionsFiles, statementsOf } from './line-decisions'
 import type { Workspace } from './workspace'
-import { storeOf } from './workspace'
+import { markedAccessIn, storeOf } from './workspace'
 
 /** `decisiveLines` are the lines of `access` without those of plain rows. */
 export type WorkspaceDecisions = Decisions & { readonly decisiveLines: readonly AccessLine[] }
@@ -26,23 +25,29 @@ export function decisionsOfWorkspace(workspace: Workspace): WorkspaceDecisions {
     decisionsOfLines(own.flatMap((file) => parseAccessOf(file).decisiveLines)),
   ])
   const decisive = linesOfFiles([...inherited, ...own], 'decisiveLines')
-  for (const file of own) rejectLostDecisions(file, decisions)
   const namespaces = [...new Set(own.flatMap((file) => parseAccessOf(file).namespaces))]
   const converted = new Set(own.flatMap((file) => [...parseAccessOf(file).context.namespaces.keys()]))
+  for (const file of own)
+    if (file.text === undefined) rejectLostDecisions(file.path, parseAccessOf(file).older, converted, decisions)
   const waits = unansweredWaits([...decisions.waits, ...orphanedWaits(decisions, decisive, converted)], decisive)
-  const ofOlderWaits = linesOfOlderWaits(workspace, waits, decisive)
-  const settle = (lines: readonly AccessLine[]): readonly AccessLine[] => [
-    ...lines.map(answering(decisive, waits)),
-    ...ofOlderWaits,
-  ]
-  const allLines = once(() => settle(linesOfFiles([...inherited, ...own], 'lines')))
+  const stored = new Set([...namespaces, ...inherited.flatMap((file) => parseAccessOf(file).namespaces)])
+  const ofComments = once(() =>
+    linesOfMarks(
+      [...workspace.keys()].flatMap((name) => (stored.has(name) ? [] : markedAccessIn(workspace, name))),
+      waits,
+    ),
+  )
+  const lacksLine = ({ id }: Wait): boolean =>
+    !decisive.some((line) => line.verb === 'wait' && (line.waitId ?? line.id) === id)
+  const ofWaits = waits.some(lacksLine) ? ofComments().filter(({ verb }) => verb === 'wait') : []
+  const answered = answering(decisive, waits)
+  const allLines = once(() => [...linesOfFiles([...inherited, ...own], 'lines').map(answered), ...ofComments()])
   return {
     ...decisions,
     waits,
-    decisiveLines: settle(decisive),
+    decisiveLines: [...decisive.map(answered), ...ofWaits],
     access: {
       namespaces,
-      olderNamespaces: own.flatMap((file) => parseAccessOf(file).olderNamespaces ?? []),
       get lines() {
         return allLines()
       },

@@ -7,6 +7,16 @@ import { escapeControlCharacters } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
 
 /** No argument of a command is this long. A far longer reason would overflow the stack of a regular expression. */
+/** One line, without its remark. `comments` are the lines directly above it. */
+export type Annotated = { readonly text: string; readonly remark: string; readonly comments: readonly string[] }
+
+/** A line of a file after its verb was read. */
+export type Statement = Omit<Annotated, 'remark'> & {
+  readonly verb: string
+  readonly rest: string
+  readonly place: string
+}
+
 export const maxLineLength = 1_000_000
 
 /** Only straight double quotes have escapes. Other quotes end at the next field, so that they can contain an apostrophe. */

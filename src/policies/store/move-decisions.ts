@@ -8,7 +8,6 @@ import { printDay } from '#flows/instant'
 import type { AccessLine } from '#policies/access/access-line'
 import { namespacesOfLine } from '#policies/access/access-line'
 import type { AccessContent } from './access-content'
-import type { Annotated } from './access-file'
 import type { StoredFile } from './decision-store'
 import { parseTextOf } from './decision-store'
 import type { Decision, Decisions, Wait } from './decisions'
@@ -23,6 +22,7 @@ import {
   printSubject,
   rowsOf,
 } from './decisions-text'
+import type { Annotated } from './line-fields'
 import { splitVerb } from './line-fields'
 import { printableLineOf } from './lines/printable-line'
 import type { StatedPattern } from './pattern-decisions'

@@ -4,14 +4,16 @@ import { groupBy } from '#base/group-by'
 import { compareText } from '#base/text'
 import type { AccessLine } from '#policies/access/access-line'
 import { accessVerbs, isNote } from '#policies/access/access-line'
+import { keptOlderContent } from '#policies/store/upgrade/older-content'
 import type { AccessContent } from './access-content'
-import type { AccessFile, Annotated } from './access-file'
-import { accessFormat, accessHeader, isOfUnconverted, keyOfHead } from './access-file'
+import type { AccessFile } from './access-file'
+import { accessFormat, accessHeader, keyOfHead } from './access-file'
 import { chooseContext } from './choose-context'
 import type { PrintedRow } from './choose-rows'
 import { chooseRows } from './choose-rows'
 import { printGroupLine } from './decisions-text'
 import { undefinedDenialsOf } from './line-decisions'
+import type { Annotated } from './line-fields'
 import { isPodsWord } from './lines/end-word'
 import { dnsLinesOf, printNamespaceLine } from './lines/namespace-line'
 import { printPlatformLine } from './lines/platform-line'
@@ -41,11 +43,11 @@ export function printAccessFile(old: AccessFile, content: AccessContent, newline
   const disabled = [
     ...groupBy(content.disabled?.flatMap((line) => printableLineOf(line) ?? []) ?? [], ({ id }) => id).values(),
   ].flatMap((same) => rowsOfDecision(context, same, undefined))
-  const unconverted = old.namespaces.filter((name) => !context.namespaces.has(name))
+  const older = keptOlderContent(old.older, new Set(context.namespaces.keys()))
   const heads = [
     ...(content.platform === undefined ? [] : [printPlatformLine(context.platform)]),
     ...[...context.namespaces.values()].map(printNamespaceLine).sort(),
-    ...unconverted.map((name) => `namespace ${name} format ${old.olderNamespaces?.includes(name) ? 1 : 2}`),
+    ...older.heads,
     ...new Set(content.groups.map((group) => printGroupLine(group, group.reason)).sort()),
   ]
   const workloads = workloadsOfRows(old, context, [...rows.map(({ row }) => row), ...disabled])
@@ -61,9 +63,8 @@ export function printAccessFile(old: AccessFile, content: AccessContent, newline
     return { text, comments, remark }
   }
   const [head, tail] = [heads.map(annotate), workloads.map(annotate)]
-  const older = old.olderRows.filter(({ line }) => isOfUnconverted(line, unconverted))
-  const printed = new Set([...rows, ...older].map(({ comments }) => comments))
-  const orphaned = [...old.rows, ...old.olderRows, ...unusedNotes.values()].filter(
+  const printed = new Set([...rows, ...older.rows].map(({ comments }) => comments))
+  const orphaned = [...old.rows, ...old.older.rows, ...unusedNotes.values()].filter(
     ({ comments }) => !printed.has(comments),
   )
   const paragraphs = [
@@ -73,7 +74,7 @@ export function printAccessFile(old: AccessFile, content: AccessContent, newline
       ? []
       : ['# The rules of these lines were deleted by hand:', ...disabled.map((row) => `# ${printRow(row)}`)],
     ...paragraphsOf(rows).map((own) => own.flatMap(printAnnotated)),
-    older.flatMap(printAnnotated),
+    older.rows.flatMap(printAnnotated),
     tail.flatMap(printAnnotated),
   ]
   return paragraphs.flatMap((own) => (own.length === 0 ? [] : own.join(newline) + newline)).join(newline)

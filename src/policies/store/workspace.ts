@@ -9,6 +9,7 @@ import type { DirectoryListing } from '#policies/files/list-plain-directory'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { listPolicyFiles, type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
+import { findMarkedAccess, type MarkedAccess } from '#policies/files/rule-marks'
 import { withoutTrials } from '#policies/trial/list-trials'
 import { accessFormat } from './access-file'
 import type { DecisionStore, StoredFile, StoredInput } from './decision-store'
@@ -121,6 +122,18 @@ const pathsByNamespace = memoize(
 export function policiesInFiles(workspace: Workspace, namespace: string): readonly EditablePolicy[] {
   const input = workspace.get(namespace)
   return input === undefined ? [] : lastingPoliciesIn(parseInput(namespace, input), namespace)
+}
+
+/** Returns the access that the comments in a namespace's files mark. With `ids`, it reads only the files that have one of them. */
+export function markedAccessIn(
+  workspace: Workspace,
+  namespace: string,
+  ids?: readonly string[],
+): readonly MarkedAccess[] {
+  const input = workspace.get(namespace)
+  if (input === undefined || input.isApplied) return []
+  const policies = policiesInFiles(workspace, namespace)
+  return findMarkedAccess({ files: input.files, parsed: parseInput(namespace, input), policies }, ids)
 }
 
 export function lastingPoliciesIn({ cluster }: ParsedFiles, namespace: string): readonly EditablePolicy[] {

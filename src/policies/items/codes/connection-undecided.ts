@@ -11,7 +11,7 @@ import { idOfNeed, idsOfAccess } from '#policies/decisions/ids'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { portRangeOf, waitIdOfRange, waitOf } from '#policies/decisions/waits'
-import { firstDaysOfBulkRules } from '#policies/files/older-rules'
+import { firstDaysOfBulkRules } from '#policies/files/rule-marks'
 import { accessOfParts } from '#policies/items/part-access'
 import { staysOpenByHand } from '#policies/items/waiting-parts'
 import { theInternet } from '#policies/needs/address-ranges'
@@ -29,7 +29,7 @@ import {
   ownersOf,
 } from '#policies/needs/need'
 import { opensNamespace } from '#policies/patterns/pattern'
-import { hasExactLines, linesMarkedWith } from '#policies/store/upgrade/lines-of-comments'
+import { markedAccessIn } from '#policies/store/workspace'
 import { linesContaining } from '../admitting-lines'
 import { isOfKnownChangingPeer } from '../changing-peers'
 import { acceptance, blocking, type Choice, choice } from '../choices'
@@ -84,12 +84,12 @@ export function idOfWideAcceptance(need: Need): string {
 /** True for an unexplained call whose rule has outlived its stored access, as after a merge that took one side. It may have waited. */
 function hasLostItsLine(view: Assessed, need: Need): boolean {
   const { decisions, workspace, namespace } = view
-  if (!hasExactLines(decisions.access, namespace)) return false
+  if (!decisions.access.namespaces.includes(namespace)) return false
   return (
     view.verdictOf(need).kind === 'allowed' &&
     idsOfAccess(need).every((id) => linesWithId(decisions, id).length === 0) &&
     isUnexplained(view, need) &&
-    linesMarkedWith(workspace, [namespace], [idOfNeed(need)]).length > 0
+    markedAccessIn(workspace, namespace, [idOfNeed(need)]).some(({ id }) => id === idOfNeed(need))
   )
 }
 

@@ -20,7 +20,6 @@ import type { Decisions } from '#policies/store/decisions'
 import { decisionsOfWorkspace } from '#policies/store/join-decisions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
-import { linesOfComments } from '#policies/store/upgrade/lines-of-comments'
 import type { Workspace } from '#policies/store/workspace'
 import { parseInput } from '#policies/store/workspace'
 import { type ClusterMatch, matchClusters, type SourcedWorkload } from './match-clusters'
@@ -89,7 +88,7 @@ export function readOtherCluster(evidence: Evidence, deployed: Deployed | undefi
     namespaceOf,
     withoutClusterWords,
     ownersIn,
-    allowed: allowedLinesOf(workspace, decisions),
+    allowed: allowedLinesOf(decisions),
     patterns: carried,
     usesDnsProxy: [...workspace].some(([name, input]) =>
       [...parseInput(name, input).manifests.values()].some(proxiesEveryLookup),
@@ -138,10 +137,9 @@ function sourcedWorkloadsOf(deployed: Deployed | undefined): readonly SourcedWor
 /** A pattern is not among the lines, because only its own line says whether it is an exception. */
 const waysOfAnswers: ReadonlySet<AccessLine['by']> = new Set(['id', 'bulk', 'answer', 'adopted'])
 
-function allowedLinesOf(workspace: Workspace, { access, waits }: Decisions): readonly AccessLine[] {
-  const marked = linesOfComments(workspace, access, workspace.keys())
+function allowedLinesOf({ access, waits }: Decisions): readonly AccessLine[] {
   const waiting = new Set(waits.map(({ id }) => id))
-  return [...access.lines, ...marked].filter(
+  return access.lines.filter(
     ({ verb, by, id, waitId = id }) => verb !== 'deny' && waysOfAnswers.has(by) && !waiting.has(waitId),
   )
 }

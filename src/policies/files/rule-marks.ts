@@ -1,7 +1,4 @@
-/**
- * Reads decisions from the comments of rules. Releases up to 0.10.0 stored an allowed connection nowhere else.
- * No other module takes a decision from a comment.
- */
+/** Reads the comments above rules, which have the id, the title and the evidence of their decisions. */
 
 import { printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
@@ -12,7 +9,6 @@ import { type AccessPort, accessPort } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { accessOf, type EditablePolicy, type RuleAccess } from '#policies/access/access-of'
 import { containsPorts } from '#policies/access/beyond'
-import { joinAccess } from '#policies/access/join-access'
 import type { PolicyFiles } from './parse-policies'
 import { findPolicyPlace, lineOfField, type ParsedFiles } from './policy-files'
 import { unwrapComments } from './wrapped-comments'
@@ -99,16 +95,6 @@ export function evidenceInText(text: string): readonly (readonly [id: string, se
     .split(/\r?\n/)
     .flatMap((row) => (hasMark(row) ? (parseComment(row) ?? []) : []))
     .map(({ id, seen }) => [id, seen])
-}
-
-/** Returns the marked access as lines. The rules at the two ends of a connection are one line if they have the same selectors. */
-export function linesOfMarks(marked: readonly MarkedAccess[]): readonly AccessLine[] {
-  return [...groupBy(marked, ({ id }) => id).values()].flatMap((same) => {
-    const [{ id, title, by, reason }] = same
-    return joinAccess(same.map(({ access }) => access)).map(
-      (set): AccessLine => ({ ...set, verb: 'allow', id, title, by, reason, direction: undefined }),
-    )
-  })
 }
 
 /** Follows the id in the comment of a rule that `--allow usual` or `--allow all` wrote. */

@@ -1,21 +1,17 @@
-/** Makes exact lines from the rules that a release up to 0.11.0 has written. This happens once, at a namespace's first write. */
+/** Makes lines from rules that have none, such as those of a draft or of a shared base. */
 
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
 import type { AccessEnd } from '#policies/access/access'
-import { accessIn, allPorts, namespaceOfEnd, peerSideOf, subjectSideOf } from '#policies/access/access'
-import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
-import { accessSides, allowedBy, canBeWidened, namespacesOfLine } from '#policies/access/access-line'
+import { accessIn, allPorts, peerSideOf, subjectSideOf } from '#policies/access/access'
+import type { LineFacts, LineSide } from '#policies/access/access-line'
+import { accessSides, allowedBy, canBeWidened } from '#policies/access/access-line'
 import { printAccess, printAccessEnd } from '#policies/access/access-text'
 import { containsEnd, within } from '#policies/access/beyond'
-import { indexAccess } from '#policies/access/index-access'
 import { dnsAccessOf, selectsPod } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { rulesServingIn, rulesWrittenFor } from '#policies/assessment/written-rules'
 import { ownersWithTitle } from '#policies/decisions/owners-by-title'
 import { linesOfWait } from '#policies/decisions/stored-ends'
-import { withoutPlaceholder } from '#policies/plans/denial-lines'
-import { isSelectorOf, nameOfWorkload, selectorEndOf } from '#policies/plans/workload-ends'
+import type { MarkedAccess } from '#policies/files/rule-marks'
 import type { WrittenRule } from '#policies/reconcile/own-policies'
 import { defaultDenyName, writtenRulesOf } from '#policies/reconcile/own-policies'
 import type { PodOwner } from '#policies/record/pod-owners'
@@ -23,16 +19,17 @@ import { idOfAdopted } from '#policies/store/item-id'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { factsOfDns } from '#policies/store/platform'
-import { markedAccessIn } from '#policies/store/upgrade/lines-of-comments'
+import { markedAccessIn } from '#policies/store/workspace'
+import { isSelectorOf, nameOfWorkload, selectorEndOf } from './workload-ends'
 
-/**
- * Returns the lines of a namespace. `older` are those of format 1, which can be wider than their rules, and only supply the
- * ids and the dates. A rule beyond them gets no line. Without them, the comments of the rules have the ids.
- */
-export function adoptRules(view: Assessed, older: readonly AccessLine[] | undefined): NamespaceLines {
-  const own = (older ?? []).filter((line) => hasEndIn(line, view.namespace))
+/** Returns the decisions for which a rule was written. `marks` are those that its comments name. */
+export type DecisionsOfRule = (rule: WrittenRule, marks: readonly MarkedAccess[]) => readonly LineFacts[]
+
+export function adoptRules(view: Assessed, findDecisions: DecisionsOfRule = decisionsOfMarks(view)): NamespaceLines {
   const written = writtenRulesOf(view)
-  const decisionsOf = findDecisions(view, older && own)
+  const marksOf = groupBy(markedAccessIn(view.workspace, view.namespace), ({ access }) => access)
+  const decisionsOf = (rule: WrittenRule): readonly LineFacts[] =>
+    rule.home.kind === 'host' && !marksOf.has(rule.source) ? [] : findDecisions(rule, marksOf.get(rule.source) ?? [])
   const platform = findPlatformRules(view, written)
   const isCopyOfDns = (rule: WrittenRule): boolean =>
     rule.home.kind === 'workload' && platform.some((one) => isSameQuery(one, rule))
@@ -44,20 +41,7 @@ export function adoptRules(view: Assessed, older: readonly AccessLine[] | undefi
     ...decided,
     ...permitsOfLookups(view, written, decided),
   ]
-  const ids = new Set(permits.map(({ facts }) => facts.id))
-  const withoutRule = own.filter((line) => line.verb !== 'deny' && !ids.has(line.id) && isWorthNoting(view, line))
-  const denials = own.filter(({ verb }) => verb === 'deny').map(withoutPlaceholder)
-  return { permits, notes: [...denials, ...withoutRule.map((line) => ({ ...line, groups: [], hasNoRule: true }))] }
-}
-
-function hasEndIn({ clients, servers }: AccessLine, namespace: string): boolean {
-  return [...clients, ...servers].some((end) => end.kind === 'pods' && (namespaceOfEnd(end) ?? namespace) === namespace)
-}
-
-/** A wait keeps its ends without a rule, so that the review can tell that it has ended. */
-function isWorthNoting({ workspace, namespace }: Assessed, line: AccessLine): boolean {
-  if (['pattern', 'baseline', 'platform'].includes(line.by) || !namespacesOfLine(line).includes(namespace)) return false
-  return line.verb === 'wait' || rulesServingIn(workspace, namespace, accessIn(line)).length > 0
+  return { permits, notes: [] }
 }
 
 /** Returns the rules for cluster DNS in Portolan's default deny. */
@@ -79,39 +63,13 @@ function isSameQuery(first: WrittenRule, second: WrittenRule): boolean {
   return first.direction === second.direction && printAccess(first) === printAccess({ ...second, client: first.client })
 }
 
-/** Returns a function that finds the decisions for which a rule was written. */
-function findDecisions(
-  view: Assessed,
-  older: readonly AccessLine[] | undefined,
-): (rule: WrittenRule) => readonly LineFacts[] {
-  const { workspace, namespace, decisions } = view
-  const marksOf = groupBy(markedAccessIn(workspace, namespace), ({ access }) => access)
-  const seenById = new Map([...marksOf.values()].flat().map(({ id, seen }) => [id, seen]))
-  const allowing = (older ?? []).filter(({ verb, by }) => verb !== 'deny' && by !== 'platform' && by !== 'accepted')
-  const candidatesOf = indexAccess(allowing.flatMap((line) => accessIn(line).map((access) => ({ ...access, line }))))
-  const writtenFor = memoize((line: AccessLine) => new Set(rulesWrittenFor(workspace, namespace, accessIn(line))))
-  return (rule) => {
-    const { source, home } = rule
-    const marks = marksOf.get(source) ?? []
-    if (home.kind === 'host' && marks.length === 0) return []
-    if (older === undefined) {
-      if (marks.length === 0) return [{ verb: 'allow', id: idOfAdopted(rule), by: 'adopted' }]
-      return marks.map(({ access: _, ...mark }) => {
-        const [wait] = linesOfWait(decisions, mark.id)
-        return { ...mark, verb: wait?.verb ?? 'allow', hasSharedLabels: wait?.hasSharedLabels }
-      })
-    }
-    const containing = [...groupBy(candidatesOf(rule), ({ line }) => line)].flatMap(([line, access]) =>
-      within([rule], access).length > 0 ? line : [],
-    )
-    const named = containing.filter((line) => writtenFor(line).has(source) || marks.some(({ id }) => id === line.id))
-    // A handwritten policy can select its workload by other labels than the line has.
-    const ofMarks = home.kind === 'host' ? allowing.filter((line) => marks.some(({ id }) => id === line.id)) : []
-    const lines = [named, ofMarks, containing.slice(0, 1)].find(({ length }) => length > 0) ?? []
-    return lines.map(({ clients: _c, servers: _s, ports: _p, direction: _d, ...facts }) => ({
-      ...facts,
-      seen: seenById.get(facts.id),
-    }))
+function decisionsOfMarks({ decisions }: Assessed): DecisionsOfRule {
+  return (rule, marks) => {
+    if (marks.length === 0) return [{ verb: 'allow', id: idOfAdopted(rule), by: 'adopted' }]
+    return marks.map(({ access: _, ...mark }) => {
+      const [wait] = linesOfWait(decisions, mark.id)
+      return { ...mark, verb: wait?.verb ?? 'allow', hasSharedLabels: wait?.hasSharedLabels }
+    })
   }
 }
 

@@ -7,19 +7,17 @@ import { findAddedViolation } from '#policies/assessment/judge-guarantees'
 import { hasOwnPolicies, viewOf } from '#policies/assessment/namespace-view'
 import { objectFactsOf } from '#policies/assessment/object-facts'
 import type { Pattern } from '#policies/patterns/pattern'
+import { whyUnwritable } from '#policies/plans/choose-patterns'
+import { declaredCallsOf } from '#policies/plans/declared-calls'
+import { addressesOfCluster, platformLineOf, workloadFinderOf } from '#policies/plans/describe-cluster'
+import { permitsOfPattern } from '#policies/plans/permits-of-pattern'
+import { findSelectedWorkloads, findUnrelatedWorkloads, workloadPodsOf } from '#policies/plans/selected-workloads'
 import { problemOfEnd, problemOfServer } from '#policies/reach/check-names'
 import { populationOf } from '#policies/reach/population'
 import { resolvePodAddresses } from '#policies/reach/resolve-service'
 import type { KnownCluster, KnownObjects } from '#policies/source/lines-setting'
 import type { Workspace } from '#policies/store/workspace'
-import { whyUnwritable } from './choose-patterns'
-import { declaredCallsOf } from './declared-calls'
-import { addressesOfCluster, platformLineOf, workloadFinderOf } from './describe-cluster'
-import { permitsOfPattern } from './permits-of-pattern'
-import { findSelectedWorkloads, findUnrelatedWorkloads, workloadPodsOf } from './selected-workloads'
-import { convertNamespaces } from './store-access'
-
-import { storedLinesOf } from './stored-lines'
+import { upgradedLinesOf, upgradeNamespaces } from '#policies/upgrade/upgrade-files'
 
 export function knownObjectsOf(assess: Assessor): KnownObjects {
   const assessmentOf = memoize((workspace: Workspace): ClusterAssessment => {
@@ -49,8 +47,8 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
         canWrite(stated.pattern) ? permitsOfPattern(assessment, stated, namespaces) : [],
       mayAddViolation: (before, guarantee) =>
         findAddedViolation(assessmentOf(before), assessment, guarantee).kind !== 'none',
-      adoptedLinesOf: (namespace) => storedLinesOf(viewOf(assessment, namespace)),
-      convert: (namespaces) => convertNamespaces(assessment, namespaces),
+      adoptedLinesOf: (namespace) => upgradedLinesOf(viewOf(assessment, namespace)),
+      convert: (namespaces) => upgradeNamespaces(assessment, namespaces),
     }
   })
 }

@@ -7,10 +7,6 @@ import { accessVerbs, decisionWays } from '#policies/access/access-line'
 import { parseAccessEnds, parseAccessSet } from '#policies/access/access-text'
 import { maxLineLength, readFields } from '#policies/store/line-fields'
 
-export function isOlderLine(text: string): boolean {
-  return /^\w+\s+[\da-f]{8}\s/.test(text)
-}
-
 const fieldKeys = [
   'for',
   'by',

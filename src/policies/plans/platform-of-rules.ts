@@ -1,4 +1,4 @@
-/** Reads a platform from the rules for the internet, for a conversion that has no cluster. No other rule depends on it. */
+/** Reads a platform from the rules for the internet, for a command that has no cluster. No other rule depends on it. */
 
 import { printPrefix } from '#base/prefix'
 import { blocksOf } from '#policies/access/access'

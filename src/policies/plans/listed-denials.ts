@@ -1,11 +1,8 @@
-/** The formats 1 and 2 have each denial and wait in the decisions file too, and that copy counts. This applies it to the lines. */
+/** Makes the `deny` lines of a namespace agree with the denials that all files decide. */
 
-import type { AccessEnd } from '#policies/access/access'
-import { namespaceOfEnd } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { deniesSet } from '#policies/access/access-line'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { isHeld } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
 import { compile } from '#policies/compile/compile'
 import { denialsOf } from '#policies/decisions/decided-needs'
@@ -13,26 +10,15 @@ import { namespaceAt } from '#policies/decisions/stored-ends'
 import { needsOfDenial } from '#policies/items/codes/connection-admitted'
 import type { Need } from '#policies/needs/need'
 import { sides } from '#policies/needs/need'
-import { linesOfDeniedNeed, linesOfDeniedSet } from '#policies/plans/denial-lines'
 import type { Denial } from '#policies/store/decisions'
+import { isUndoneDenial } from '#policies/store/decisions'
 import type { NamespaceLines } from '#policies/store/permits'
-import { withChangedFacts } from '#policies/store/permits'
 import { setDenialsOf } from '#policies/store/spared-lines'
 import { isSet } from '#policies/store/titled-ends'
-import { isUndoneDenial } from '#policies/store/upgrade/second-copies'
-import { isConverted } from '#policies/store/workspace'
+import { linesOfDeniedNeed, linesOfDeniedSet } from './denial-lines'
 
-/** `lostWaits` are the `wait` lines that no decisions of this review list, and that no denial has ended. */
-export function followDecisionsFile(
-  view: Assessed,
-  stored: NamespaceLines,
-  lostWaits: readonly AccessLine[],
-): NamespaceLines {
-  const deleted = new Set(lostWaits.flatMap((line) => (hasOlderClientFiles(view, line) ? line.id : [])))
-  const followed = withChangedFacts(
-    { ...stored, notes: stored.notes.filter((note) => !isEndedDenial(view, stored, note)) },
-    ({ verb, id }) => (verb === 'wait' && deleted.has(id) ? { verb: 'allow', hasSharedLabels: false } : undefined),
-  )
+export function withOwnDenials(view: Assessed, stored: NamespaceLines): NamespaceLines {
+  const followed = { ...stored, notes: stored.notes.filter((note) => !isEndedDenial(view, stored, note)) }
   const listed = linesOfListedDenials(view, followed)
   const isReplaced = ({ verb, id }: AccessLine): boolean => verb === 'deny' && listed.some((line) => line.id === id)
   return { ...followed, notes: [...followed.notes.filter((note) => !isReplaced(note)), ...listed] }
@@ -42,14 +28,6 @@ export function followDecisionsFile(
 function isEndedDenial(view: Assessed, stored: NamespaceLines, note: AccessLine): boolean {
   if (!isUndoneDenial(view.decisions, note)) return false
   return !compile(stored, targetOfView(view).platform).effective.has(note)
-}
-
-/** In an earlier format, a wait is in the decisions of its client's namespace, and deleting it there allows the connection. */
-function hasOlderClientFiles({ assessment, workspace }: Assessed, { clients, servers }: AccessLine): boolean {
-  const namespacesAt = (ends: readonly AccessEnd[]): readonly string[] =>
-    ends.flatMap((end) => namespaceOfEnd(end) ?? [])
-  const [home = ''] = namespacesAt([...clients, ...servers])
-  return namespacesAt(clients).every((namespace) => isHeld(assessment, namespace)) && !isConverted(workspace, home)
 }
 
 /** Returns the lines of a namespace's denials that only the decisions file lists. */

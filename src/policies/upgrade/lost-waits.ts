@@ -1,0 +1,46 @@
+/** In the formats 1 and 2, a wait is in the decisions of its client's namespace too, and deleting it there allows the connection. */
+
+import type { Finding } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import type { AccessEnd } from '#policies/access/access'
+import { namespaceOfEnd } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
+import { accessFile, namespacesOfLine } from '#policies/access/access-line'
+import type { Assessed } from '#policies/assessment/namespace-view'
+import { isHeld } from '#policies/assessment/namespace-view'
+import { reviewFinding } from '#policies/findings/review-findings'
+import { isDeniedWait, unlistedWaitsOf } from '#policies/plans/stored-lines'
+import { decisionsFile } from '#policies/store/decisions'
+import type { NamespaceLines } from '#policies/store/permits'
+import { linesWithEndIn, withChangedFacts } from '#policies/store/permits'
+import { isConverted } from '#policies/store/workspace'
+
+export function withLostWaitsAllowed(view: Assessed, lines: NamespaceLines): NamespaceLines {
+  const lost = unlistedWaitsOf(view, lines).filter((line) => !isDeniedWait(view, line) && hasOlderClient(view, line))
+  const ids = new Set(lost.map(({ id }) => id))
+  return withChangedFacts(lines, ({ verb, id }) =>
+    verb === 'wait' && ids.has(id) ? { verb: 'allow', hasSharedLabels: false } : undefined,
+  )
+}
+
+function hasOlderClient({ assessment, workspace }: Assessed, { clients, servers }: AccessLine): boolean {
+  const namespacesAt = (ends: readonly AccessEnd[]): readonly string[] =>
+    ends.flatMap((end) => namespaceOfEnd(end) ?? [])
+  const [home = ''] = namespacesAt([...clients, ...servers])
+  return namespacesAt(clients).every((namespace) => isHeld(assessment, namespace)) && !isConverted(workspace, home)
+}
+
+/** Warns of each such wait of a namespace's clients. */
+export function lostWaitNotes({ decisions, namespace }: Assessed): readonly Finding[] {
+  const lost = linesWithEndIn(decisions.access.lines, namespace).filter((line) => {
+    const { verb, id, waitId = id } = line
+    if (verb !== 'wait' || namespacesOfLine(line)[0] !== namespace) return false
+    return !decisions.waits.some((wait) => wait.id === waitId) && !decisions.byId.has(id)
+  })
+  return [...groupBy(lost, ({ id }) => id)].map(([, [{ title }]]) =>
+    reviewFinding('review.lines-differ', {
+      message: `${title} waits in ${accessFile}, but not in ${decisionsFile}, so it stays allowed for good`,
+      hint: 'decide it with portolan policy allow or portolan policy block',
+    }),
+  )
+}
