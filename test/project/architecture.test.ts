@@ -124,6 +124,7 @@ test('only the edges import what knows an earlier format', () => {
   const short = (path: string): string => path.replace(/^src\/policies\/|\.ts$/g, '')
   const entering = imports.filter(({ from, to }) => isUpgrade(to) && !isUpgrade(from.path))
   expect([...new Set(entering.map(({ from, to }) => `${short(from.path)} imports ${short(to)}`))].sort()).toEqual([
+    'review/close-namespaces imports upgrade/upgrade-files',
     'review/known-objects imports upgrade/upgrade-files',
     'review/review-cluster imports upgrade/upgrade-files',
     'store/access-file imports store/upgrade/older-content',

@@ -1,6 +1,5 @@
 /** Assumes the default deny of some namespaces, lists their items, and applies the user's decisions. */
 
-import type { Finding } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Instant } from '#flows/instant'
@@ -47,6 +46,7 @@ import type { NeedVerdict, Obstacle } from '#policies/standing/judge-need'
 import type { StatedGroup } from '#policies/store/decisions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { Workspace } from '#policies/store/workspace'
+import type { Upgrade } from '#policies/upgrade/upgrade-files'
 import { assumeDefaultDeny, type Closing } from './assume-default-deny'
 import { withDatedAcceptances } from './date-acceptances'
 import { refutedItems, rejectNewCounterexamples, withCounterexamples } from './final-items'
@@ -81,8 +81,8 @@ export type Outcome = Omit<Listing, 'items'> &
     /** The directions whose default deny is still only assumed. */
     readonly assumed: ClosedDirections
     readonly edited: Edited
-    /** By namespace: what its files contradicted before they were converted. */
-    readonly upgradeNotes?: ReadonlyMap<string, readonly Finding[]>
+    /** Set if some of the files have an earlier format. */
+    readonly upgrade?: Upgrade
     /** Set if only what needs no traffic was judged. */
     readonly isUnrecorded?: true
     /** The ids of the items that `listsUnjudged` has added. They do not affect the status. */

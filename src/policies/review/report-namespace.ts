@@ -110,6 +110,11 @@ export type ReportSetting = ReviewOptions & {
 }
 
 export function reportNamespace(outcome: Outcome, namespace: string, setting: ReportSetting): NamespaceReport {
+  const report = reportOf(outcome, namespace, setting)
+  return outcome.upgrade?.withPlacesOnDisk(report) ?? report
+}
+
+function reportOf(outcome: Outcome, namespace: string, setting: ReportSetting): NamespaceReport {
   const view = viewOf(outcome.assessment, namespace)
   const { period: whole, since, coverage, judged, input } = view
   const items = (itemsByNamespace(outcome).get(namespace) ?? []).filter(

@@ -31,7 +31,7 @@ import { blockedOf } from '#policies/standing/blocked'
 import { copiedInput } from '#policies/store/copied-decisions'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { parseInput, rememberedDirections } from '#policies/store/workspace'
-import { upgradeFiles } from '#policies/upgrade/upgrade-files'
+import { withUpgradedFiles } from '#policies/upgrade/upgrade-files'
 import { closeNamespaces, judgeApplied, type Outcome, previewNamespaces, type ReviewOptions } from './close-namespaces'
 import { judgeUnrecorded, withUnjudgedItems } from './judge-unrecorded'
 import { keepClusterClosed } from './keep-cluster-closed'
@@ -187,14 +187,11 @@ function decideFiles(
   setting: ClusterSetting,
   decide: (files: ClusterAssessment, setting: ClusterSetting) => Outcome,
 ): Outcome {
-  const upgrade = upgradeFiles(given)
-  const present = upgrade === undefined ? given : setting.assess(upgrade.workspace, given.judged)
-  const outcome = withCheck(present.workspace, setting, () =>
-    withSetLines(present, setting, (files) => decideChoices(files, setting, decide)),
+  return withUpgradedFiles(given, setting.assess, (upgraded) =>
+    withCheck(upgraded.workspace, setting, () =>
+      withSetLines(upgraded, setting, (files) => decideChoices(files, setting, decide)),
+    ),
   )
-  return upgrade === undefined
-    ? outcome
-    : { ...outcome, edited: upgrade.editsOfGiven(outcome.edited), upgradeNotes: upgrade.notes }
 }
 
 /** Runs `decide`, and brings the copies of the decisions up to date. */

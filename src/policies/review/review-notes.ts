@@ -96,7 +96,7 @@ export function reviewNotes(
     ...passageNotes(assessed),
     ...copyNotes(assessed),
     ...oppositeAnswerNotes(assessed),
-    ...(outcome.upgradeNotes?.get(namespace) ?? []),
+    ...(outcome.upgrade?.notes.get(namespace) ?? []),
     ...deletedClients(assessed),
     ...unreadNotes(assessed),
     ...chartTemplateNote(outcome.edited, assessed),

@@ -1,9 +1,10 @@
 /** Converts the files of earlier releases in memory. That needs the cluster's workloads, and changes no rule. */
 
 import type { Finding } from '#base/finding'
+import { QueryError } from '#diagnosis/context/query-error'
 import { refOf } from '#objects/model/meta'
 import { isOfPortolan } from '#policies/access/access-of'
-import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { withOwnDenials } from '#policies/plans/listed-denials'
@@ -13,29 +14,51 @@ import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { isUnlocked } from '#policies/reconcile/own-policies'
 import { policiesOfFolder } from '#policies/reconcile/target'
+import type { StoredFile } from '#policies/store/decision-store'
+import { ownFilesOf } from '#policies/store/decision-store'
 import { isReviewFile } from '#policies/store/decisions'
 import type { AdoptedLines, Workspace } from '#policies/store/workspace'
 import { accessFileOf, isConverted, markedAccessIn, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { lostWaitNotes, withLostWaitsAllowed } from './lost-waits'
 import { olderLinesOf } from './older-lines'
+import { placesOnDisk } from './places-on-disk'
 
 export type Upgrade = {
-  readonly workspace: Workspace
   /** By namespace: what its files contradicted. */
   readonly notes: ReadonlyMap<string, readonly Finding[]>
-  /** Takes the edits of `workspace`, and returns those of the given files. A file that no edit concerns keeps its format. */
-  readonly editsOfGiven: (edited: Edited) => Edited
+  /** Rewrites the places in the texts of a serializable value. */
+  readonly withPlacesOnDisk: <Value>(value: Value) => Value
 }
 
-/** Returns undefined if no namespace has an earlier format. */
-export function upgradeFiles(given: ClusterAssessment): Upgrade | undefined {
+/** Runs `decide` on files of the present format. In its result, a file that no edit concerns has its given format again. */
+export function withUpgradedFiles<Result extends { readonly edited: Edited }>(
+  given: ClusterAssessment,
+  assess: Assessor,
+  decide: (upgraded: ClusterAssessment) => Result,
+): Result & { readonly upgrade?: Upgrade } {
   const older = [...given.workspace.keys()].filter((name) => hasOlderFormat(given, name))
-  if (older.length === 0) return undefined
-  const workspace = upgradeNamespaces(given, older)
-  return {
-    workspace,
-    notes: new Map(older.map((name) => [name, lostWaitNotes(viewOf(given, name))])),
-    editsOfGiven: (edited) => editedSince(given.workspace, withUneditedRestored(given.workspace, workspace, edited)),
+  if (older.length === 0) return decide(given)
+  const upgraded = assess(upgradeNamespaces(given, older), given.judged)
+  try {
+    const result = decide(upgraded)
+    const unedited = uneditedFilesOf(given.workspace, upgraded.workspace, result.edited)
+    const upgrade = {
+      notes: new Map(older.map((name) => [name, lostWaitNotes(viewOf(given, name))])),
+      withPlacesOnDisk: placesOnDisk(given.decisions, upgraded.decisions, unedited),
+    }
+    return {
+      ...result,
+      upgrade,
+      edited: editedSince(given.workspace, withStoredFiles(result.edited.workspace, unedited)),
+    }
+  } catch (error) {
+    if (error instanceof QueryError)
+      error.message = placesOnDisk(
+        given.decisions,
+        upgraded.decisions,
+        ownFilesOf(storeOf(given.workspace)),
+      )(error.message)
+    throw error
   }
 }
 
@@ -65,15 +88,14 @@ export function upgradedLinesOf(view: Assessed): AdoptedLines {
 }
 
 /** A changed policy may no longer follow the lines of the earlier format, so it takes the converted ones with it. */
-function withUneditedRestored(given: Workspace, upgraded: Workspace, { workspace, paths }: Edited): Workspace {
+function uneditedFilesOf(given: Workspace, upgraded: Workspace, { workspace, paths }: Edited): readonly StoredFile[] {
   const besidePolicies = [...paths].flatMap(([name, own]) =>
     [...own].every(isReviewFile) ? [] : (accessFileOf(workspace, name)?.path ?? []),
   )
-  const unedited = [...storeOf(given)].flatMap(([path, { file }]) => {
+  return [...storeOf(given)].flatMap(([path, { file }]) => {
     const [before, after] = [upgraded, workspace].map((one) => storeOf(one).get(path)?.file)
     return before?.text === after?.text && before?.access === after?.access && !besidePolicies.includes(path)
       ? file
       : []
   })
-  return withStoredFiles(workspace, unedited)
 }
