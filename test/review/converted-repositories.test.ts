@@ -63,6 +63,15 @@ describe('a review that decides nothing', () => {
     expect(files()).toEqual(before)
   })
 
+  test('without a record fails for a rule that was deleted at one end, and names the line on disk', async () => {
+    const copy = copyOfCase('sets')
+    cpSync(`${recordings}/edited`, copy.path('policies'), { recursive: true })
+    const { status, items } = await copy.review('./policies --from ./objects.yaml')
+    expect([status, items.map(({ code }) => code)]).toEqual(['not-ready', ['files-conflict']])
+    const [, number] = /portolan-access\.txt:(\d+)/.exec(items[0].evidence.join())
+    expect(copy.read('policies/portolan-access.txt').split('\n')[number - 1]).toContain('shop/web → shop/db:5432')
+  })
+
   test('asks once more about a range that 0.12.0 denied as single ports, and keeps the other ids', async () => {
     const { review, files } = open('enforced')
     const before = files()

@@ -7,7 +7,7 @@ import { checkFiles } from '#policies/check/check-files'
 import type { LineConflict, RulesDiffer } from '#policies/check/verdict'
 import { hasDifferences } from '#policies/check/verdict'
 import { unfinishedNamespacesOf } from '#policies/store/unfinished-mark'
-import { isConverted, policiesInFiles } from '#policies/store/workspace'
+import { hasStoredLines, policiesInFiles } from '#policies/store/workspace'
 import type { Change } from './assess-change'
 
 export type ComparedConflicts = {
@@ -22,7 +22,7 @@ export type ComparedConflicts = {
 export const compareConflicts = memoize((change: Change): ComparedConflicts => {
   const { base, head, before, after } = change
   const namespaces = [...new Set([...change.changedNamespaces, ...change.touched])].filter((name) =>
-    isConverted(head.workspace, name),
+    hasStoredLines(head.workspace, name),
   )
   if (namespaces.length === 0) return { namespaces, added: [], kept: [] }
   const marked = unfinishedNamespacesOf(base.workspace)
@@ -31,7 +31,7 @@ export const compareConflicts = memoize((change: Change): ComparedConflicts => {
     .map((namespace): LineConflict => ({ kind: 'unfinished', namespace }))
   // A conversion only shows the conflicts that the earlier format had, so its claim is about the lines and their rules.
   const converted = namespaces.filter(
-    (name) => !isConverted(base.workspace, name) && policiesInFiles(base.workspace, name).length > 0,
+    (name) => !hasStoredLines(base.workspace, name) && policiesInFiles(base.workspace, name).length > 0,
   )
   const conflictsOf = (claimed: readonly string[]): readonly LineConflict[] =>
     claimed.length === 0

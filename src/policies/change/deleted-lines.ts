@@ -2,7 +2,7 @@
 
 import { namespacesOfLine } from '#policies/access/access-line'
 import { hasServingRule } from '#policies/assessment/written-rules'
-import { isConverted } from '#policies/store/workspace'
+import { hasStoredLines } from '#policies/store/workspace'
 import type { ChangeSide } from './side'
 
 /** Returns the titles of the connections that lose their lines, and that a rule still admits. */
@@ -13,7 +13,7 @@ export function linesWithKeptRules(base: ChangeSide, head: ChangeSide): readonly
       (line) =>
         !kept.has(line.id) &&
         line.verb !== 'deny' &&
-        (line.hasNoRule || !namespacesOfLine(line).some((name) => isConverted(head.workspace, name))) &&
+        (line.hasNoRule || !namespacesOfLine(line).some((name) => hasStoredLines(head.workspace, name))) &&
         hasServingRule(head.workspace, [line]),
     )
     .map(({ id, title = id }) => title)

@@ -27,7 +27,7 @@ import type { WorkloadEnd, WorkloadLine } from '#policies/store/lines/workload-l
 import { isWordOf, keyOfWorkload } from '#policies/store/lines/workload-line'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { isConverted, storeOf } from '#policies/store/workspace'
+import { hasStoredLines, storeOf } from '#policies/store/workspace'
 import type { Change } from './assess-change'
 import { changedWorkloads } from './changed-workloads'
 import { findLeftRows } from './left-rows'
@@ -94,7 +94,9 @@ export function unnamedRenamesOf(change: Change): readonly MovedWorkload[] {
   return removed.flatMap((workload) => {
     const { namespace, labels } = workload
     const twin = added.find((one) => one.namespace === namespace && sortedJson(one.labels) === sortedJson(labels))
-    return twin === undefined || !isConverted(head.workspace, namespace) || lineOf(change.base, workload) !== undefined
+    return twin === undefined ||
+      !hasStoredLines(head.workspace, namespace) ||
+      lineOf(change.base, workload) !== undefined
       ? []
       : { former: printEnd(endOf(change, workload)), successor: printEnd(endOf(change, twin)) }
   })
@@ -129,7 +131,7 @@ export function findMove(
 function lackedCopiesOf(input: PodsInput, row: Row, renaming: Renaming): readonly string[] {
   const { workspace } = input
   const hasLines = (glob: string): boolean =>
-    [...workspace.keys()].some((name) => matchesGlob(glob, name) && isConverted(workspace, name))
+    [...workspace.keys()].some((name) => matchesGlob(glob, name) && hasStoredLines(workspace, name))
   return [row, ...namedRowsOf(input, row, renaming).rows]
     .flatMap((own) => renamedRowsOf(own, renaming.former, renaming.successor))
     .filter((copy) => namespacesOfRow({ row: copy }).some(hasLines))

@@ -17,7 +17,7 @@ import { selectorText } from '#policies/items/rule-titles'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import { isOwnPublicUrl } from '#policies/needs/stated-call'
 import { isDeclaredCall, withoutRemoval } from '#policies/review/judge-unrecorded'
-import { isConverted } from '#policies/store/workspace'
+import { hasStoredLines } from '#policies/store/workspace'
 import { allowedPartsOf, keyOfAllowed, selectsByLabels } from './allowed-parts'
 import { type Change, statesToJudge } from './assess-change'
 import { changedRules } from './changed-rules'
@@ -70,7 +70,7 @@ function countsWithoutRecord(change: Change, item: ListedItem): boolean {
       return false
     case 'rule-open':
       // The lines of such a namespace say who may call, and its plain review fails for this rule too.
-      return isConverted(base.workspace, namespace) || liftsDefaultDeny(viewOf(after.lasting, namespace), item)
+      return hasStoredLines(base.workspace, namespace) || liftsDefaultDeny(viewOf(after.lasting, namespace), item)
     case 'connection-denied':
       return isWrittenFromRecord(base) || connections.some((need) => isDeclaredCall(after.enforced, need))
     case 'connection-unknown':

@@ -8,7 +8,7 @@ import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { titleOfDecision } from '#policies/store/decisions'
 import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { isConverted, policiesInFiles, storeOf } from '#policies/store/workspace'
+import { hasStoredLines, policiesInFiles, storeOf } from '#policies/store/workspace'
 import { placeOfRule } from './find-leaks'
 import type { AcceptanceWithoutLine } from './verdict'
 
@@ -26,7 +26,7 @@ export function conflictsOfAcceptances(
   if (orphans.length === 0) return []
   const table = workloadsOfStore(storeOf(workspace))
   const handwritten = namespaces
-    .filter((name) => isConverted(workspace, name))
+    .filter((name) => hasStoredLines(workspace, name))
     .flatMap((name) => accessOf(policiesInFiles(workspace, name)))
     .filter(({ isHandwritten }) => isHandwritten)
   return beyond(handwritten, allowedBy(access.lines)).flatMap((rule) => {

@@ -3,7 +3,7 @@
 import { directoryOf } from '#policies/files/plain-home'
 import { inheritedFilesOf, parseAccessOf, storedInputOf } from '#policies/store/decision-store'
 import type { Workspace } from '#policies/store/workspace'
-import { isConverted } from '#policies/store/workspace'
+import { hasStoredLines } from '#policies/store/workspace'
 import { conflictsOfRules } from './check-rules'
 import { compareSource } from './compare-source'
 import type { RulesDiffer } from './verdict'
@@ -12,7 +12,7 @@ import type { RulesDiffer } from './verdict'
 export function conflictsOfInheritedRules(workspace: Workspace, namespaces: readonly string[]): readonly RulesDiffer[] {
   return namespaces.flatMap((namespace) => {
     const input = workspace.get(namespace)
-    if (input === undefined || isConverted(workspace, namespace)) return []
+    if (input === undefined || hasStoredLines(workspace, namespace)) return []
     const inherited = inheritedFilesOf(input.store)
     const home = inherited.find((file) => parseAccessOf(file).context.namespaces.has(namespace))
     if (home === undefined) return []

@@ -1,8 +1,6 @@
 /** Finds the lines without their rules, and the rules of Portolan's policies without their lines. */
 
-import { beyond, within } from '#policies/access/beyond'
-import type { RuleHome } from '#policies/compile/compiled-rule'
-import { homeOfPermit } from '#policies/compile/permit-forms'
+import { beyond } from '#policies/access/beyond'
 import { isPods } from '#policies/patterns/pattern'
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
@@ -29,9 +27,7 @@ export function conflictsOfRules(
   const table = workloadsOfStore(storeOf(workspace))
   return namespaces.flatMap((compared) => {
     const namespace = compared.line.name
-    const { opened, closed, defaultDenies } = describeDifferences(workspace, [
-      withoutEndedWaits(withoutHosted(compared)),
-    ])
+    const { opened, closed, defaultDenies } = describeDifferences(workspace, [withoutEndedWaits(compared)])
     const conflict: RulesDiffer = {
       kind: 'rules-differ',
       namespace,
@@ -43,18 +39,6 @@ export function conflictsOfRules(
     }
     return hasDifferences(conflict) ? conflict : []
   })
-}
-
-/** Releases up to 0.11.0 wrote rules into handwritten policies. While such a rule and its line exist, no access is missing. */
-function withoutHosted(compared: ComparedNamespace): ComparedNamespace {
-  const { comparison, target, lines } = compared
-  if (comparison.missing.length === 0) return compared
-  const isHosted = ({ kind }: RuleHome): boolean => kind === 'host'
-  const hosted = within(
-    writtenRulesOf(target).filter(({ home }) => isHosted(home)),
-    lines.permits.filter((permit) => isHosted(homeOfPermit(permit))),
-  )
-  return { ...compared, comparison: { ...comparison, missing: beyond(comparison.missing, hosted) } }
 }
 
 /** A team answers a wait only in the client's file. The server's rule then admits nothing, and follows at its next write. */

@@ -15,7 +15,7 @@ import { decisionsFormat } from '#policies/store/decisions-text'
 import { isPodsWord } from '#policies/store/lines/end-word'
 import { printRowSet } from '#policies/store/lines/row'
 import type { Workspace } from '#policies/store/workspace'
-import { accessFileOf, isConverted, parseInput, storeOf } from '#policies/store/workspace'
+import { accessFileOf, hasStoredLines, parseInput, storeOf } from '#policies/store/workspace'
 
 type FileProblem = { readonly namespaces: readonly string[]; readonly message: string }
 
@@ -43,7 +43,7 @@ function misplacedLinesOf(workspace: Workspace): readonly FileProblem[] {
       const ends = namespacesOfRow(stored)
       if (ends.some((end) => namespaces.some((name) => matchesGlob(end, name)))) return []
       const meant = [...workspace.keys()].filter(
-        (name) => ends.some((end) => matchesGlob(end, name)) && isConverted(workspace, name),
+        (name) => ends.some((end) => matchesGlob(end, name)) && hasStoredLines(workspace, name),
       )
       const homes = meant.flatMap((name) => accessFileOf(workspace, name) ?? [])
       if (homes.length === 0 || homes.some((home) => hasRow(home, stored))) return []
@@ -101,7 +101,7 @@ function lostGuaranteesOf(workspace: Workspace): readonly FileProblem[] {
   if (emptied === undefined && files.some(({ text }) => text !== undefined)) return []
   const known = new Set(knownDecisions(workspace).patterns.map(({ id }) => id))
   return [...workspace].flatMap(([namespace, input]) => {
-    if (!isConverted(workspace, namespace)) return []
+    if (!hasStoredLines(workspace, namespace)) return []
     const copy = copiesOf(parseInput(namespace, input).cluster).get(namespace)
     const lost = (copy?.decisions.patterns ?? []).filter(({ verb, id }) => verb === 'deny' && !known.has(id))
     if (lost.length === 0) return []

@@ -14,7 +14,7 @@ import type { Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { removeWaitLines } from '#policies/store/decisions-text'
 import { parseConnection } from '#policies/store/parse-subject'
-import { isConverted } from '#policies/store/workspace'
+import { hasStoredLines } from '#policies/store/workspace'
 import type { LineEdit } from '#policies/write/line-edit'
 import { factsOfLines, fieldEdits, subtractEdits } from '#policies/write/line-edit'
 import { currentLinesOf } from './stored-lines'
@@ -45,7 +45,7 @@ export function withoutWaits(assessment: ClusterAssessment, answered: readonly W
     if (lasting.has(facts.waitId ?? facts.id)) return { subjects: subjects?.length ? subjects : undefined }
     return { verb: 'allow', hasSharedLabels: false, subjects: undefined }
   }
-  const converted = heldNamespacesOf(assessment).filter((name) => isConverted(workspace, name))
+  const converted = heldNamespacesOf(assessment).filter((name) => hasStoredLines(workspace, name))
   const edits = converted.flatMap((namespace): readonly LineEdit[] => {
     const lines = currentLinesOf(viewOf(assessment, namespace))
     const waiting = factsOfLines(lines).filter(isOfEnded)

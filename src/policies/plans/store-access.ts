@@ -20,7 +20,7 @@ import { homeFileOf, parseAccessOf, parseTextOf } from '#policies/store/decision
 import type { Permit } from '#policies/store/permits'
 import { keyOfPermit } from '#policies/store/permits'
 import type { AdoptedLines, Workspace } from '#policies/store/workspace'
-import { accessFileOf, isConverted, rememberedDirections, storeOf, withStoredFiles } from '#policies/store/workspace'
+import { accessFileOf, hasStoredLines, rememberedDirections, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { platformLineOf, workloadFinderOf } from './describe-cluster'
 import { answeredLinesOf } from './stored-lines'
 import { withWaits } from './wait-lines'
@@ -63,7 +63,7 @@ export function storeAccess(
 /** Returns the files with a `namespace` line for each of these that lacks one. No rule changes. */
 export function addNamespaces(assessment: ClusterAssessment, namespaces: readonly string[]): Workspace {
   const { workspace } = assessment
-  const views = namespaces.flatMap((name) => (isConverted(workspace, name) ? [] : viewOf(assessment, name)))
+  const views = namespaces.flatMap((name) => (hasStoredLines(workspace, name) ? [] : viewOf(assessment, name)))
   return views.length === 0 ? workspace : storeAccess(workspace, assessment, views, workspace, answeredLinesOf)
 }
 

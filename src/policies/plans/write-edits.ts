@@ -23,7 +23,7 @@ import { writeLines } from '#policies/source/write-lines'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import { linesOfPermits } from '#policies/store/permits'
 import type { Workspace } from '#policies/store/workspace'
-import { isConverted, rememberedDirections, storeOf, withStoredFiles } from '#policies/store/workspace'
+import { hasStoredLines, rememberedDirections, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { withAcceptedRules } from '#policies/write/accepted-rules'
 import { accessWithdrawnBy, applyEdits } from '#policies/write/apply-edits'
 import type { LineEdit } from '#policies/write/line-edit'
@@ -109,7 +109,7 @@ function writeOfEdits(
   const stored = compiledNamespaceOf(added, namespace)
   const before = storedLinesOf(view)
   const current =
-    stored === undefined || isConverted(workspace, namespace)
+    stored === undefined || hasStoredLines(workspace, namespace)
       ? currentLinesOf(view)
       : withoutDeniedWaits(view, stored.lines)
   const parts = editsOfKind(edits, 'remove-rule').map(({ path }) => path)

@@ -1,7 +1,6 @@
 /** Compares the lines of a namespace with the rules of Portolan's policies, in both directions. */
 
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { accessIn, directions, peerSideOf, subjectSideOf } from '#policies/access/access'
 import { allowedBy } from '#policies/access/access-line'
@@ -51,7 +50,7 @@ export function compareRules(target: ReconcileTarget, lines: NamespaceLines): Om
   const own = writtenRulesOf(target).filter(({ home }) => home.kind !== 'host')
   const present = new Set(own.map((rule) => keyOfPlaced(rule)))
   const absent = [...compiled.rules].flatMap(([key, rule]) =>
-    present.has(key) || rule.home.kind === 'host' || isHostedForGroup(target, compiled, rule) ? [] : rule,
+    present.has(key) || rule.home.kind === 'host' ? [] : rule,
   )
   const others = beyond(
     own.filter((rule) => !compiled.rules.has(keyOfPlaced(rule)) && !compiled.covered.has(keyOfPlaced(rule))),
@@ -62,10 +61,7 @@ export function compareRules(target: ReconcileTarget, lines: NamespaceLines): Om
   const missing =
     absent.length === 0
       ? []
-      : beyondRules(
-          own.filter((rule) => !gone.has(rule)),
-          platform,
-        )(absent)
+      : beyondRules([...own.filter((rule) => !gone.has(rule)), ...hostedRulesOf(target, lines)], platform)(absent)
   const edited = others.filter((rule) => !gone.has(rule))
   const exceeding = edited.length === 0 ? [] : beyondRules([...compiled.rules.values()], platform)(edited)
   const isExpressible = (rule: WrittenRule): boolean =>
@@ -81,26 +77,13 @@ export function compareRules(target: ReconcileTarget, lines: NamespaceLines): Om
   }
 }
 
-/** True if a handwritten policy has the rule of the same decisions for a group. Portolan's own is needed only once that goes. */
-function isHostedForGroup(target: ReconcileTarget, { rules }: Compilation, rule: CompiledRule): boolean {
-  const hosted = hostedForGroups(rules).filter(({ permits }) =>
-    rule.permits.some(({ facts }) => permits.some((permit) => permit.facts.id === facts.id)),
-  )
-  if (hosted.length === 0) return false
-  const keys = new Set(hosted.map((one) => keyOfPlaced(one)))
-  return (
-    within(
-      [rule],
-      writtenRulesOf(target).filter((written) => keys.has(keyOfPlaced(written))),
-    ).length > 0
+/** A line with `in` has its rule in a handwritten policy. While such a rule and its line exist, its access is not missing. */
+function hostedRulesOf(target: ReconcileTarget, { permits }: NamespaceLines): readonly WrittenRule[] {
+  return within(
+    writtenRulesOf(target).filter(({ home }) => home.kind === 'host'),
+    permits.filter((permit) => homeOfPermit(permit).kind === 'host'),
   )
 }
-
-const hostedForGroups = memoize((rules: Compilation['rules']) =>
-  [...rules.values()].filter(
-    ({ home, permits }) => home.kind === 'host' && permits.some(({ facts }) => facts.scope === 'group'),
-  ),
-)
 
 /** The default deny covers a workload's copy of the DNS rule, which has no permits. A policy that gains egress rules still gets it. */
 function withDnsCopies(missing: readonly CompiledRule[], absent: readonly CompiledRule[]): readonly CompiledRule[] {

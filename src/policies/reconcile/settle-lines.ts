@@ -25,7 +25,7 @@ import { linesInNamespace, withFacts } from '#policies/store/permits'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import { namespacesInSubject } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { isConverted, storeOf } from '#policies/store/workspace'
+import { hasStoredLines, storeOf } from '#policies/store/workspace'
 import { writtenRulesOf } from './own-policies'
 import type { ReconcileTarget } from './target'
 import type { CompiledNamespace } from './target-of-files'
@@ -74,7 +74,7 @@ export function isPatternStated(workspace: Workspace, id: string): boolean {
   if (stated === undefined || !stated.isInherited) return stated !== undefined
   const named = podEndsOf(stated.pattern).flatMap(({ namespace }) => (isGlob(namespace) ? [] : namespace))
   return !(named.length > 0
-    ? named.some((name) => isConverted(workspace, name))
+    ? named.some((name) => hasStoredLines(workspace, name))
     : sharedFilesOf(storeOf(workspace)).length > 0)
 }
 
@@ -119,7 +119,7 @@ function regroupingOf(workspace: Workspace, { namespace, surroundings }: Reconci
   const typed = stated.filter((group) => !namedGroupsOf(access.lines).some((one) => containsEnd(group, one)))
   const isDeleted = (group: AccessEnd): boolean => {
     const home = namespaceOfEnd(group)
-    const isRead = home === undefined ? sharedFilesOf(storeOf(workspace)).length > 0 : isConverted(workspace, home)
+    const isRead = home === undefined ? sharedFilesOf(storeOf(workspace)).length > 0 : hasStoredLines(workspace, home)
     return isRead && !stated.some((one) => containsEnd(one, group))
   }
   const regroupDenial = (note: AccessLine): AccessLine => {

@@ -11,7 +11,7 @@ import { conflictItems } from '#policies/items/codes/files-conflict'
 import { uncheckedItems } from '#policies/items/codes/files-unchecked'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
-import { isConverted, storeOf } from '#policies/store/workspace'
+import { hasStoredLines, storeOf } from '#policies/store/workspace'
 import type { Outcome } from './close-namespaces'
 
 type CheckSetting = {
@@ -24,7 +24,7 @@ type CheckSetting = {
 export function withCheck(given: Workspace, setting: CheckSetting, review: () => Outcome): Outcome {
   const claimedIn = (workspace: Workspace): readonly string[] =>
     [...workspace].flatMap(([name, { isApplied }]) =>
-      !isApplied && (setting.namespace ?? name) === name && isConverted(workspace, name) ? name : [],
+      !isApplied && (setting.namespace ?? name) === name && hasStoredLines(workspace, name) ? name : [],
     )
   rejectBrokenFiles(given, claimedIn(given))
   const ofAbsent = setting.namespace === undefined ? conflictsOfAbsent(given, setting) : []

@@ -9,7 +9,7 @@ import { accessFormat } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
 import { parseAccessOf, rootFileOf } from '#policies/store/decision-store'
 import type { Workspace } from '#policies/store/workspace'
-import { accessFileOf, isConverted, withStoredFiles } from '#policies/store/workspace'
+import { accessFileOf, hasStoredLines, withStoredFiles } from '#policies/store/workspace'
 import { compileSource } from './compile-source'
 import type { LinesOutcome, LineWarning } from './lines-report'
 import { reportOf } from './lines-report'
@@ -23,7 +23,7 @@ export function closeNamespaces(given: Workspace, namespaces: readonly string[],
   const compiled = compiledWorkspaceOf(given, setting)
   const cluster = knownClusterOf(setting, compiled, true)
   for (const name of namespaces) {
-    if (isConverted(compiled, name))
+    if (hasStoredLines(compiled, name))
       throw badRequest(`${name} has its namespace line already; close a further direction with portolan policy review`)
     if (cluster.findSelected(podsIn(name)).length === 0)
       throw badRequest(

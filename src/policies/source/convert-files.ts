@@ -12,7 +12,7 @@ import { accessPathOf } from '#policies/store/decisions'
 import type { Permit } from '#policies/store/permits'
 import { wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { accessFileOf, isConverted, storeOf } from '#policies/store/workspace'
+import { accessFileOf, hasStoredLines, storeOf } from '#policies/store/workspace'
 import type { LinesSetting } from './lines-setting'
 import { knownClusterOf } from './lines-setting'
 
@@ -20,7 +20,7 @@ import { knownClusterOf } from './lines-setting'
 export function olderNamespacesAmong(workspace: Workspace, namespaces: Iterable<string>): readonly string[] {
   return [...namespaces].filter((namespace) => {
     const file = accessFileOf(workspace, namespace)
-    if (file === undefined || isConverted(workspace, namespace)) return false
+    if (file === undefined || hasStoredLines(workspace, namespace)) return false
     if (parseAccessOf(file).namespaces.includes(namespace)) return true
     const folder = folderOf(workspace, namespace)
     // An overlay can deploy the policies of a base, which has their lines.

@@ -18,7 +18,7 @@ import type { WorkloadEnd } from '#policies/store/lines/workload-line'
 import { printWorkloadLines, workloadsAt } from '#policies/store/lines/workload-line'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { accessFileOf, isConverted, storeOf, withStoredFiles } from '#policies/store/workspace'
+import { accessFileOf, hasStoredLines, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { compileSource } from './compile-source'
 import { requireFormerLines, usedLabelsOf, withOldLabels } from './former-workload'
 import type { LinesOutcome, LineWarning } from './lines-report'
@@ -85,7 +85,7 @@ function withSuccessor(input: PodsInput, workspace: Workspace, renaming: Renamin
   const definitions = definitionsOfFormer(input, workspace, former)
   if (printEnd(former) === printEnd(successor)) throw badRequest(`--rename has ${printEnd(former)} at both sides`)
   const files = ownFilesOf(storeOf(workspace))
-  const home = isConverted(workspace, successor.namespace) ? accessFileOf(workspace, successor.namespace) : undefined
+  const home = hasStoredLines(workspace, successor.namespace) ? accessFileOf(workspace, successor.namespace) : undefined
   const copies = files.flatMap((file) =>
     parseAccessOf(file)
       .rows.flatMap(({ row }) => [row, ...namedRowsOf(input, row, renaming).rows])
@@ -99,7 +99,7 @@ function withSuccessor(input: PodsInput, workspace: Workspace, renaming: Renamin
       }),
   )
   const byPath = groupBy(copies, ({ path }) => path)
-  const keeper = isConverted(workspace, former.namespace) ? accessFileOf(workspace, former.namespace) : undefined
+  const keeper = hasStoredLines(workspace, former.namespace) ? accessFileOf(workspace, former.namespace) : undefined
   const keeperPath = keeper?.path ?? copies[0]?.path
   const edited = files.map((file) => {
     const stored = new Set(parseAccessOf(file).rows.map(({ row }) => printRow(row)))

@@ -15,7 +15,7 @@ import { splitVerb } from '#policies/store/line-fields'
 import { printWorkloadLines } from '#policies/store/lines/workload-line'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
-import { isConverted, policiesInFiles, storeOf } from '#policies/store/workspace'
+import { hasStoredLines, policiesInFiles, storeOf } from '#policies/store/workspace'
 import { allowLines } from './allow-lines'
 import { completePlatforms } from './complete-platform'
 import { convertNamespaces, olderNamespacesAmong } from './convert-files'
@@ -39,7 +39,7 @@ export function setLines(given: Workspace, typed: LinesChoice, setting: LinesSet
   const ends = endNamespacesOf(completed, pattern)
   rejectBrokenFiles(completed, ends)
   const converted = convertNamespaces(completed, namespacesToConvert(completed, ends, choice), setting)
-  const namespaces = ends.filter((namespace) => isConverted(converted, namespace))
+  const namespaces = ends.filter((namespace) => hasStoredLines(converted, namespace))
   if (namespaces.length === 0) throw noNamespaceError(converted, pattern)
   const change =
     verb === 'allow'
@@ -80,7 +80,7 @@ function endNamespacesOf(workspace: Workspace, pattern: Pattern): readonly strin
   const hasEnd = (name: string): boolean => podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, name))
   // An overlay of the cluster can be outside its directory. It then has Portolan's files already.
   const isEditable = (name: string, { isOutside }: NamespaceInput): boolean =>
-    !isOutside || isConverted(workspace, name) || olderNamespacesAmong(workspace, [name]).length > 0
+    !isOutside || hasStoredLines(workspace, name) || olderNamespacesAmong(workspace, [name]).length > 0
   return [...workspace].flatMap(([name, input]) => (hasEnd(name) && isEditable(name, input) ? name : []))
 }
 
@@ -88,7 +88,7 @@ function endNamespacesOf(workspace: Workspace, pattern: Pattern): readonly strin
 function namespacesToConvert(workspace: Workspace, ends: readonly string[], { verb }: LinesChoice): readonly string[] {
   const older = olderNamespacesAmong(workspace, ends)
   const isClosedByHand = (namespace: string): boolean =>
-    !isConverted(workspace, namespace) &&
+    !hasStoredLines(workspace, namespace) &&
     policiesInFiles(workspace, namespace).some((policy) => isolatedDirectionsOf(policy).length > 0)
   return ends.filter((namespace) => older.includes(namespace) || (verb !== 'none' && isClosedByHand(namespace)))
 }

@@ -5,7 +5,7 @@ import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Access, AccessPort } from '#policies/access/access'
 import { accessIn, directions, isBetweenPods, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
-import type { AccessLine, LineFacts, StoredAccess } from '#policies/access/access-line'
+import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import { isNote, keyOfFacts, namespacesOfLine } from '#policies/access/access-line'
 import { printAccess } from '#policies/access/access-text'
 import { joinAccess } from '#policies/access/join-access'
@@ -103,28 +103,6 @@ export function withFacts(permits: readonly Permit[], change: (facts: LineFacts)
   return permits.map((permit) =>
     changed(permit.facts) === permit.facts ? permit : { ...permit, facts: changed(permit.facts) },
   )
-}
-
-/** Returns the lines of a file without what it stores for these namespaces. The other end of a connection keeps its part. */
-export function linesOutside({ namespaces, lines }: StoredAccess, names: ReadonlySet<string>): readonly AccessLine[] {
-  if (!namespaces.some((name) => names.has(name))) return lines
-  const others = new Set(namespaces.filter((name) => !names.has(name)))
-  if (others.size === 0) return []
-  return lines.flatMap((line): readonly AccessLine[] => {
-    const own = namespacesOfLine(line)
-    if (!own.some((name) => names.has(name))) return [line]
-    if (isNote(line)) return []
-    return directions.flatMap((direction) => {
-      const side = direction === 'egress' ? 'clients' : 'servers'
-      // Only a line of format 1 has the pods of every namespace as its subject.
-      const subjects = line[side].filter((end) => {
-        const namespace = namespaceOfEnd(end)
-        return namespace === undefined ? end.kind === 'pods' && line.direction === undefined : others.has(namespace)
-      })
-      const isKept = subjects.length > 0 && (line.direction ?? direction) === direction
-      return isKept ? [{ ...line, [side]: subjects, direction }] : []
-    })
-  })
 }
 
 export function withFurtherPermits(lines: NamespaceLines, permits: readonly Permit[]): NamespaceLines {

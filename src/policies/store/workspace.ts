@@ -149,8 +149,8 @@ export function rememberedDirections(namespace: string, input: NamespaceInput): 
   )
 }
 
-/** True if the lines of a namespace are stored in the present format. */
-export function isConverted(workspace: Workspace, namespace: string): boolean {
+/** True if a namespace has lines that compile, from its `namespace` line on. One without any has only the rules of its policies. */
+export function hasStoredLines(workspace: Workspace, namespace: string): boolean {
   const file = accessFileOf(workspace, namespace)
   return file !== undefined && parseAccessOf(file).context.namespaces.has(namespace)
 }

@@ -13,7 +13,7 @@ import { isDeniedWait, unlistedWaitsOf } from '#policies/plans/stored-lines'
 import { decisionsFile } from '#policies/store/decisions'
 import type { NamespaceLines } from '#policies/store/permits'
 import { linesWithEndIn, withChangedFacts } from '#policies/store/permits'
-import { isConverted } from '#policies/store/workspace'
+import { hasStoredLines } from '#policies/store/workspace'
 
 export function withLostWaitsAllowed(view: Assessed, lines: NamespaceLines): NamespaceLines {
   const lost = unlistedWaitsOf(view, lines).filter((line) => !isDeniedWait(view, line) && hasOlderClient(view, line))
@@ -27,7 +27,7 @@ function hasOlderClient({ assessment, workspace }: Assessed, { clients, servers 
   const namespacesAt = (ends: readonly AccessEnd[]): readonly string[] =>
     ends.flatMap((end) => namespaceOfEnd(end) ?? [])
   const [home = ''] = namespacesAt([...clients, ...servers])
-  return namespacesAt(clients).every((namespace) => isHeld(assessment, namespace)) && !isConverted(workspace, home)
+  return namespacesAt(clients).every((namespace) => isHeld(assessment, namespace)) && !hasStoredLines(workspace, home)
 }
 
 /** Warns of each such wait of a namespace's clients. */

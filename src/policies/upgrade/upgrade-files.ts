@@ -18,7 +18,7 @@ import type { StoredFile } from '#policies/store/decision-store'
 import { ownFilesOf } from '#policies/store/decision-store'
 import { isReviewFile } from '#policies/store/decisions'
 import type { AdoptedLines, Workspace } from '#policies/store/workspace'
-import { accessFileOf, isConverted, markedAccessIn, storeOf, withStoredFiles } from '#policies/store/workspace'
+import { accessFileOf, hasStoredLines, markedAccessIn, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { lostWaitNotes, withLostWaitsAllowed } from './lost-waits'
 import { olderLinesOf } from './older-lines'
 import { placesOnDisk } from './places-on-disk'
@@ -65,7 +65,7 @@ export function withUpgradedFiles<Result extends { readonly edited: Edited }>(
 /** Releases up to 0.10.0 wrote no access file, and also put their rules into handwritten policies. */
 function hasOlderFormat(assessment: ClusterAssessment, namespace: string): boolean {
   const { workspace, decisions } = assessment
-  if (workspace.get(namespace)?.isApplied || isConverted(workspace, namespace)) return false
+  if (workspace.get(namespace)?.isApplied || hasStoredLines(workspace, namespace)) return false
   if (decisions.access.namespaces.includes(namespace)) return true
   const view = viewOf(assessment, namespace)
   const own = policiesOfFolder(view).flatMap(({ meta }) => (isOfPortolan(meta) ? refOf(meta) : []))
@@ -77,7 +77,7 @@ function hasOlderFormat(assessment: ClusterAssessment, namespace: string): boole
 /** Returns the files with these namespaces in the present format. */
 export function upgradeNamespaces(assessment: ClusterAssessment, namespaces: readonly string[]): Workspace {
   const { workspace } = assessment
-  const views = namespaces.flatMap((name) => (isConverted(workspace, name) ? [] : viewOf(assessment, name)))
+  const views = namespaces.flatMap((name) => (hasStoredLines(workspace, name) ? [] : viewOf(assessment, name)))
   return views.length === 0 ? workspace : storeAccess(workspace, assessment, views, workspace, upgradedLinesOf)
 }
 

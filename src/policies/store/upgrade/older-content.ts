@@ -2,15 +2,14 @@
 
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
-import { namespaceOfEnd } from '#policies/access/access'
+import { directions, namespaceOfEnd } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
-import { accessVerbs, namespacesOfLine } from '#policies/access/access-line'
+import { accessVerbs, isNote, namespacesOfLine } from '#policies/access/access-line'
 import { joinAccess } from '#policies/access/join-access'
 import type { MarkedAccess } from '#policies/files/rule-marks'
 import type { Decisions, Wait } from '#policies/store/decisions'
 import { accessPathOf } from '#policies/store/decisions'
 import type { Annotated, Statement } from '#policies/store/line-fields'
-import { linesOutside } from '#policies/store/permits'
 import { parseOlderLine } from './parse-older-line'
 
 /** The part of an access file that has format 1 or 2. A review of one namespace leaves the others in their format. */
@@ -49,8 +48,32 @@ export function linesOfOlderContent(older: OlderContent, converted: ReadonlySet<
   const unconverted = unconvertedIn(older, converted)
   if (unconverted.length === 0 || converted.size === 0) return lines
   const isKept = (line: AccessLine): boolean => hasEndAmong(line, unconverted)
-  const stored = { namespaces: [...converted, ...unconverted], lines: lines.filter(isKept) }
-  return [...linesOutside(stored, converted), ...lines.filter((line) => !isKept(line))]
+  return [...linesOutside(lines.filter(isKept), converted, unconverted), ...lines.filter((line) => !isKept(line))]
+}
+
+/** Returns the lines without what they store for the converted namespaces. The other end of a connection keeps its part. */
+function linesOutside(
+  lines: readonly AccessLine[],
+  converted: ReadonlySet<string>,
+  unconverted: readonly string[],
+): readonly AccessLine[] {
+  return lines.flatMap((line): readonly AccessLine[] => {
+    const own = namespacesOfLine(line)
+    if (!own.some((name) => converted.has(name))) return [line]
+    if (isNote(line)) return []
+    return directions.flatMap((direction) => {
+      const side = direction === 'egress' ? 'clients' : 'servers'
+      // Only a line of format 1 has the pods of every namespace as its subject.
+      const subjects = line[side].filter((end) => {
+        const namespace = namespaceOfEnd(end)
+        return namespace === undefined
+          ? end.kind === 'pods' && line.direction === undefined
+          : unconverted.includes(namespace)
+      })
+      const isKept = subjects.length > 0 && (line.direction ?? direction) === direction
+      return isKept ? [{ ...line, [side]: subjects, direction }] : []
+    })
+  })
 }
 
 /** Returns the `namespace` lines and the rows that a write must keep as they are. */
