@@ -67,8 +67,8 @@ test('a selector appears as it was written, also under Cilium', async () => {
   const fromCilium = `endpointSelector: {matchLabels: {app: app0}}, ingress: [{fromEndpoints: [{matchLabels: {role: job}}]}]`
   const fromNamespace = admitting('app0', '{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: metrics}}}')
   const { text } = await repository(base + fromNamespace + ciliumPolicy('jobs', fromCilium), base).compare()
-  expect(text).toContain('every pod in namespace metrics → pods with app=app0 in namespace shop:8080')
-  expect(text).toContain('pods with role=job in namespace shop → pods with app=app0 in namespace shop')
+  expect(text).toContain('metrics/* → shop/app=app0:8080')
+  expect(text).toContain('shop/role=job → shop/app=app0:*')
   expect(text).not.toMatch(/identities with|k8s:/)
 })
 

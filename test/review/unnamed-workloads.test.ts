@@ -116,9 +116,7 @@ describe('a pull request that deletes', () => {
     await mill.run('policy', 'remove', '--workload', 'mill/sifter', '.')
     mill.remove('apps/mill/sifter.yaml')
     const { out } = await checkChange(mill)
-    expect(out.replaceAll(/\s+/g, ' ')).toContain(
-      '(grinder, sifter) in namespace mill:8080, only for a removed workload',
-    )
+    expect(out.replaceAll(/\s+/g, ' ')).toContain('grinder+sifter:8080, only for a removed workload')
   })
 
   test('a workload whose label still serves another one passes', async () => {

@@ -11,6 +11,7 @@ import { withPlainArrows } from '#policies/patterns/typed-text'
 import { sharedFilesOf } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { inheritedFilesOf } from '#policies/store/decision-store'
+import { shownTitleOf } from '#policies/store/shown-title'
 import { accessFileOf } from '#policies/store/workspace'
 import type { ChangeSide } from './side'
 
@@ -59,12 +60,14 @@ function findLinesInDenials(base: ChangeSide, head: ChangeSide): ChangedLines['l
     denials.length === 0
       ? []
       : head.decisions.access.lines.filter((line) => isNamedByPerson(line) && !known.has(line.id))
+  const titles = denials.flatMap(({ title }) => title ?? [])
   const found = added.flatMap((line) => {
     const access = accessIn({ ...line, direction: undefined }).flatMap((one) =>
       one.ports.map((port) => ({ ...one, ports: [port] })),
     )
     const denial = denials.find((one) => within(access, accessIn(one)).length > 0)
-    return denial === undefined ? [] : { connection: withPlainArrows(line.title ?? ''), denial: denial.title ?? '' }
+    if (denial === undefined) return []
+    return { connection: withPlainArrows(line.title ?? ''), denial: shownTitleOf(denial.title ?? '', titles) }
   })
   return distinctValues(found)
 }

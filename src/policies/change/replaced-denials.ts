@@ -5,6 +5,7 @@ import { joinWithLimit } from '#base/text'
 import { reviewFinding } from '#policies/findings/review-findings'
 import type { Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
+import { shownTitlesOf } from '#policies/store/shown-title'
 import type { Change } from './assess-change'
 import { changedWorkloads } from './changed-workloads'
 
@@ -26,11 +27,10 @@ export function replacedDenialNotes(change: Change): readonly Finding[] {
   const denials = change.after.lasting.decisions.denials
     .filter(({ source, target }) => gone.has(source) || gone.has(target))
     .filter((denial) => !successors.some((title) => stored.has(renamed(denial, title))))
-    .map((subject) => titleOfDecision({ subject }))
   if (denials.length === 0 || successors.length === 0) return []
   return [
     reviewFinding('review.weak-evidence', {
-      message: `these denials name a workload that the change removes, and do not apply to ${joinWithLimit(successors, 3)}: ${joinWithLimit([...new Set(denials)], 5)}`,
+      message: `these denials name a workload that the change removes, and do not apply to ${joinWithLimit(successors, 3)}: ${joinWithLimit(shownTitlesOf(denials), 5)}`,
       hint: "if the workload was renamed, confirm the replacement, or state a guarantee for its new name with --never 'CLIENT -> SERVER:PORT', in a review without --base",
     }),
   ]

@@ -2,6 +2,7 @@
 
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { skippedPolicyFindings } from '#diagnosis/context/platform/skipped-policies'
@@ -24,12 +25,13 @@ import { type DenialResult, resultOfDecision } from '#policies/review/checked-de
 import type { ReviewOptions } from '#policies/review/close-namespaces'
 import { describeItem, type ReviewItem } from '#policies/review/describe-item'
 import { withCounterexamples } from '#policies/review/final-items'
-import { describeDecision, type ReviewStatus } from '#policies/review/report-namespace'
+import type { ReviewStatus } from '#policies/review/report-namespace'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { objectNotes } from '#policies/review/review-notes'
 import type { Decision } from '#policies/store/decisions'
 import { itemKinds } from '#policies/store/item-id'
 import { decisionsOfWorkspace } from '#policies/store/join-decisions'
+import { shownTitleOf } from '#policies/store/shown-title'
 import { printSubject } from '#policies/trial/trial-marks'
 import { acceptItems } from './accept-items'
 import type { AccountEntry } from './account'
@@ -305,7 +307,7 @@ function judge(
     ...(renamed.length > 0 && { renamed }),
     decisions: [
       ...change.addedDecisions.map((decision) => describeAdded(change, decision)),
-      ...change.removedDecisions.map((decision) => describeChanged('removed', decision)),
+      ...change.removedDecisions.map((decision) => describeChanged('removed', decision, change.removedDecisions)),
     ],
     findings: [
       ...(isUnrecorded ? openedAccessNotes(change, all) : []),
@@ -332,18 +334,25 @@ function doubtOf({ situation: { kind } }: ListedItem<ChangeSituation>): number {
   return Number(kind === 'connection-unknown')
 }
 
-function describeAdded({ after, lingering = after }: Change, decision: Decision): ChangedDecision {
-  const described = describeChanged('added', decision)
+function describeAdded({ after, lingering = after, addedDecisions }: Change, decision: Decision): ChangedDecision {
+  const described = describeChanged('added', decision, addedDecisions)
   const blocks = (decision.verb === 'deny' || decision.verb === 'retire') && !described.isOffer
   return blocks ? { ...described, result: resultOfDecision(lingering.lasting, decision) } : described
 }
 
-function describeChanged(change: ChangedDecision['change'], decision: Decision): ChangedDecision {
-  const { verb, id, subject } = decision
-  const { title, reason, verb: meaning } = describeDecision(decision)
+/** `all` are the decisions that change in the same way. Those of one line without ports share their title. */
+function describeChanged(
+  change: ChangedDecision['change'],
+  decision: Decision,
+  all: readonly Decision[],
+): ChangedDecision {
+  const { verb, id, subject, reason = null } = decision
+  const title = shownTitleOf(subject, subjectsOf(all))
   const client = typeof subject === 'string' ? null : subject.source
-  return { change, verb, id, title, reason, client, isOffer: meaning === 'decline' }
+  return { change, verb, id, title, reason, client, isOffer: verb === 'deny' && decision.isDecline === true }
 }
+
+const subjectsOf = memoize((decisions: readonly Decision[]) => decisions.map(({ subject }) => subject))
 
 function notesOf(change: Change): readonly Finding[] {
   const { states, changedSources, straySources, newDoubts, after, policies } = change

@@ -31,6 +31,7 @@ import type { Decisions, Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { digestOf } from '#policies/store/item-id'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
+import { shownTitleOf } from '#policies/store/shown-title'
 import { setDenialsOf, storedSetOf } from '#policies/store/spared-lines'
 import { namespacesInSubject } from '#policies/store/titled-ends'
 import { policiesInFiles } from '#policies/store/workspace'
@@ -107,7 +108,7 @@ function admittedSetItem(view: Assessed, denial: Denial, example: Example): Item
     formerIds: [id, ...connections.flatMap((need) => idsOfNeed(need, 'open'))],
     kind: 'open',
     section: 'open',
-    title,
+    title: shownTitleOf(denial),
     situation: {
       kind: 'connection-admitted',
       count: connections.length,

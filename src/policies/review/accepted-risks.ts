@@ -17,6 +17,7 @@ import { closedCluster } from '#policies/store/closed-cluster'
 import type { Decision } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { dnsProxyId } from '#policies/store/item-id'
+import { shownTitleOf } from '#policies/store/shown-title'
 
 /**
  * Besides the lacks of the record: a `workload` that was not seen, a `fragile` rule, a connection that stays
@@ -45,7 +46,7 @@ export function describeAcceptances(
   const risks = accepted
     .filter(({ id }) => !ofRules.has(id) && !harmless.has(id))
     .map((decision) => ({
-      ...(meanings.get(decision.id) ?? { kind: 'other' as const, subject: titleOfDecision(decision) }),
+      ...(meanings.get(decision.id) ?? { kind: 'other' as const, subject: shownTitleOf(decision.subject) }),
       reason: decision.reason ?? null,
       date: decision.date,
     }))

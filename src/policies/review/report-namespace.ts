@@ -25,10 +25,8 @@ import { isGone } from '#policies/needs/lifetime'
 import type { Need } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Standing } from '#policies/standing/standing'
-import type { Decision } from '#policies/store/decisions'
 import { isReviewFile } from '#policies/store/decisions'
 import type { ItemKind } from '#policies/store/item-id'
-import { shownTitleOf } from '#policies/store/shown-title'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { parseInput } from '#policies/store/workspace'
 import { isBlocking } from '#wire/review-sections'
@@ -91,13 +89,6 @@ export type NamespaceReport = {
 }
 
 export type NeedCounts = Readonly<Record<Standing, number>>
-
-/** `decline` is the denial of an offer, which denies no connection. */
-export type StatedDecision = {
-  readonly verb: Decision['verb'] | 'decline'
-  readonly title: string
-  readonly reason: string | null
-}
 
 export type ReportSetting = ReviewOptions & {
   /** From reading the flows. */
@@ -245,15 +236,6 @@ function unappliedOf(
 function statusIfUnapplied(ofFiles: ReviewStatus, unapplied: readonly string[] | null): ReviewStatus {
   if (unapplied !== null) return 'not-ready'
   return ofFiles === 'ready' ? 'unknown' : ofFiles
-}
-
-export function describeDecision(decision: Decision): StatedDecision {
-  const { verb, reason = null } = decision
-  return {
-    verb: verb === 'deny' && decision.isDecline ? 'decline' : verb,
-    title: shownTitleOf(decision.subject),
-    reason,
-  }
 }
 
 const itemsByNamespace = memoize(({ items }: Outcome) => {

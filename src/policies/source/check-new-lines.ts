@@ -24,6 +24,7 @@ import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
 import { contextOfStore, wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
+import { shownTitleOf } from '#policies/store/shown-title'
 import type { Workspace } from '#policies/store/workspace'
 import { accessFileOf, storeOf } from '#policies/store/workspace'
 import { rejectUnwritable } from './define-words'
@@ -126,7 +127,7 @@ export function rejectContradictions({ notes }: NamespaceLines, added: readonly 
     )
     if (denial !== undefined)
       throw badRequest(
-        `${permit.facts.place} would admit ${denial.title}, which ${denial.place} denies; allow less, or delete that denial`,
+        `${permit.facts.place} would admit ${shownTitleOf(denial.title ?? '')}, which ${denial.place} denies; allow less, or delete that denial`,
       )
   }
 }
@@ -139,7 +140,7 @@ export function rejectOpenedDenials(before: Workspace, after: Workspace): void {
     // Without its policies, a denial is open at both ends, and no new rule is the cause.
     if (opening === undefined || leaksOfDenial(before, denial).length > 0) continue
     throw badRequest(
-      `no file was changed, because ${opening.line} would admit ${denial.title}, which ${denial.place} denies; allow less, or delete that denial`,
+      `no file was changed, because ${opening.line} would admit ${shownTitleOf(denial.title ?? '')}, which ${denial.place} denies; allow less, or delete that denial`,
     )
   }
 }

@@ -158,9 +158,10 @@ export function wordsOfAccess(
   table: WorkloadTable,
   { client, server, ports }: Access,
 ): readonly [client: string, server: string] {
-  const print = (end: AccessEnd): string => {
-    const workload = workloadOfEnd(table, end)
-    return (workload === undefined ? wordOfEnd(end) : wordOfWorkload(table, workload))?.text ?? printAccessEnd(end)
-  }
-  return [print(client), `${print(server)}:${printRowPorts(ports)}`]
+  return [printWordOfEnd(table, client), `${printWordOfEnd(table, server)}:${printRowPorts(ports)}`]
+}
+
+export function printWordOfEnd(table: WorkloadTable, end: AccessEnd): string {
+  const workload = workloadOfEnd(table, end)
+  return (workload === undefined ? wordOfEnd(end) : wordOfWorkload(table, workload))?.text ?? printAccessEnd(end)
 }

@@ -2,12 +2,16 @@
 
 import { isEveryNumber, portProtocols } from '#policies/patterns/port-sets'
 import { type DecidedConnection, type Decision, titleOfDecision } from './decisions'
+import { parseConnection } from './parse-subject'
 
 /** A line without ports is one decision for each protocol. If `others` has all of them, the title names none. */
 export function shownTitleOf(subject: Decision['subject'], others: readonly Decision['subject'][] = []): string {
-  if (!hasEveryNumber(subject)) return titleOfDecision({ subject })
-  const { source, target, protocol } = subject
-  const siblings = others.filter(hasEveryNumber).filter((one) => one.source === source && one.target === target)
+  const connection = connectionOnEveryNumber(subject)
+  if (connection === undefined) return titleOfDecision({ subject })
+  const { source, target, protocol } = connection
+  const siblings = others
+    .flatMap((other) => connectionOnEveryNumber(other) ?? [])
+    .filter((one) => one.source === source && one.target === target)
   const hasEveryProtocol = portProtocols.every((name) => siblings.some((one) => one.protocol === name))
   return `${source} → ${target}:${hasEveryProtocol ? '*' : `*/${protocol}`}`
 }
@@ -17,6 +21,9 @@ export function shownTitlesOf(subjects: readonly Decision['subject'][]): readonl
   return [...new Set(subjects.map((subject) => shownTitleOf(subject, subjects)))]
 }
 
-function hasEveryNumber(subject: Decision['subject']): subject is DecidedConnection & { readonly endPort: number } {
-  return typeof subject !== 'string' && isEveryNumber({ from: subject.port, to: subject.endPort ?? subject.port })
+/** A line and an acceptance have their connection only as a title. */
+function connectionOnEveryNumber(subject: Decision['subject']): DecidedConnection | undefined {
+  const connection = typeof subject === 'string' ? parseConnection(subject) : subject
+  const isEvery = connection !== undefined && isEveryNumber({ from: connection.port, to: connection.endPort ?? 0 })
+  return isEvery ? connection : undefined
 }

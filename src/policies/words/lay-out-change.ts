@@ -217,7 +217,7 @@ function layOutSummary(
     access.some(({ change }) => change !== 'added') &&
     access.every(({ lastUsed }) => lastUsed === undefined)
   const ruleLines = (wanted: ChangedRule['effect']): readonly string[] =>
-    rules.filter(({ effect }) => effect === wanted).map(({ title, policy }) => `${title} (${policy})`)
+    wordRules(rules.filter(({ effect }) => effect === wanted))
   const unproven = (result: DenialResult): readonly string[] =>
     wordUnprovenDenials(
       decisions.flatMap((one) => (one.verb === 'deny' && one.result === result ? { ...one, result } : [])),
@@ -225,10 +225,9 @@ function layOutSummary(
   return [
     ...layOutChangedPatterns(summary.patterns),
     ...field('Fails', wordOneEnded(summary)),
-    ...field(
-      'Lifted',
-      decisions.filter(({ change }) => change === 'removed').flatMap((one) => wordLifted(one, decisions)),
-    ),
+    ...field('Lifted', [
+      ...new Set(decisions.flatMap((one) => (one.change === 'removed' ? wordLifted(one, decisions) : []))),
+    ]),
     ...field('Will stop', wordStopping(summary, losesOnlyUnused)),
     ...field(
       'Unusual',
@@ -281,6 +280,13 @@ function layOutSummary(
         : [],
     ),
   ]
+}
+
+/** The rules of both ends of a connection share a line. */
+function wordRules(rules: readonly ChangedRule[]): readonly string[] {
+  return [...groupBy(rules, ({ title }) => title)].map(
+    ([title, same]) => `${title} (${[...new Set(same.map(({ policy }) => policy))].join(', ')})`,
+  )
 }
 
 function wordVerified({ wide, baselines, suspicious }: ChangeSummary): string {

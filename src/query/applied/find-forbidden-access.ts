@@ -25,6 +25,7 @@ import { copiesOf } from '#policies/store/copied-decisions'
 import type { Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
+import { shownTitleOf } from '#policies/store/shown-title'
 import { isSet } from '#policies/store/titled-ends'
 import type { ForbiddenAccess } from '#wire/applied-record'
 
@@ -76,7 +77,7 @@ function testSet(assessment: ClusterAssessment, denial: Denial, namespace: strin
   const { client, server, ports } = describeExample(found.example)
   return {
     id: denial.id,
-    decision: titleOfDecision({ subject: denial }),
+    decision: shownTitleOf(denial),
     example: `${client} → ${server} on ${ports}`,
     policies,
   }

@@ -23,8 +23,7 @@ import type { ReachQuestion } from '#policies/reach/question'
 import type { PodInventory } from '#policies/record/select-pods'
 import { resultOfDecision } from '#policies/review/checked-denials'
 import type { Denial } from '#policies/store/decisions'
-import { titleOfDecision } from '#policies/store/decisions'
-import { shownTitleOf } from '#policies/store/shown-title'
+import { shownTitleOf, shownTitlesOf } from '#policies/store/shown-title'
 import { isSet, parseTitledEnd } from '#policies/store/titled-ends'
 import type { Change } from '../assess-change'
 import { riskItem } from '../risk-item'
@@ -64,8 +63,8 @@ export function untestedDenialNotes(change: Change): readonly Finding[] {
     return mayOpenPort(change, denial) && !isRuledOut(change, denial)
   })
   if (untested.length === 0) return []
-  const titles = new Set(untested.map((subject) => titleOfDecision({ subject })))
-  const message = `these denials were not checked, because the input does not show whether a rule admits them: ${joinWithLimit([...titles], 5)}`
+
+  const message = `these denials were not checked, because the input does not show whether a rule admits them: ${joinWithLimit(shownTitlesOf(untested), 5)}`
   return [reviewFinding('review.weak-evidence', { message })]
 }
 
