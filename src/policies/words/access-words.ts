@@ -5,27 +5,22 @@ import type { ClientReplaced } from '#policies/change/codes/client-replaced'
 import type { RuleExceeds } from '#policies/items/codes/rule-exceeds'
 import type { WorkloadReplaced } from '#policies/items/codes/workload-replaced'
 
-import type { FactLine } from './layout'
+import { type CodeWords, labeled, why } from './layout'
 
-type AccessWords = { readonly facts: readonly FactLine[]; readonly accepting?: string }
-
-export function wordExceedingRule({ access }: RuleExceeds): AccessWords {
+export function wordExceedingRule({ access }: RuleExceeds): CodeWords {
   return {
     facts: [
-      { label: 'Why', text: `the rule admits more than ${accessFile} says was allowed` },
+      why(`the rule admits more than ${accessFile} says was allowed`),
       ...(access.length > 2 ? labeled('Admits', access) : []),
     ],
     accepting: 'Keep the rule, and store its access as allowed.',
   }
 }
 
-export function wordReplacedWorkload({ former, allowed, denied, waiting, guarantees }: WorkloadReplaced): AccessWords {
+export function wordReplacedWorkload({ former, allowed, denied, waiting, guarantees }: WorkloadReplaced): CodeWords {
   return {
     facts: [
-      {
-        label: 'Why',
-        text: `it is new, and has the name or the connections of ${former}, which no longer exists`,
-      },
+      why(`it is new, and has the name or the connections of ${former}, which no longer exists`),
       ...labeled('Allowed', allowed),
       ...labeled('Waiting', waiting),
       ...labeled('Denied', denied),
@@ -34,20 +29,16 @@ export function wordReplacedWorkload({ former, allowed, denied, waiting, guarant
   }
 }
 
-export function wordReplacedClient({ lost, replacements }: ClientReplaced): AccessWords {
+export function wordReplacedClient({ lost, replacements }: ClientReplaced): CodeWords {
   const repairs = replacements.map(
     ({ id, successor }) => `if ${successor} replaces it, review without --base, and pass --allow ${id}`,
   )
   return {
     facts: [
-      { label: 'Why', text: 'the new workload would lack these connections of the old one' },
+      why('the new workload would lack these connections of the old one'),
       ...labeled('Lost', lost),
       ...labeled('Fix', repairs.length > 0 ? repairs : ['add it to those rules, or start its trial']),
     ],
     accepting: 'Go on. If the new workload needs those connections, they fail.',
   }
-}
-
-function labeled(label: string, texts: readonly string[]): readonly FactLine[] {
-  return texts.map((text) => ({ label, text }))
 }

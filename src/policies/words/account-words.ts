@@ -4,7 +4,7 @@ import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import { type AccountCause, type AccountEntry, isLeftOver, isOnlyNamed } from '#policies/change/account'
 import type { ChangeNotUnderstood } from '#policies/change/codes/change-not-understood'
-import type { Block, FactLine } from './layout'
+import { type Block, type CodeWords, fix, why } from './layout'
 
 const reasons: Readonly<Record<AccountCause, string>> = {
   object: 'its effect on access was computed',
@@ -53,16 +53,13 @@ function wordReason({ cause, details }: Pick<AccountEntry, 'cause' | 'details'>)
   return details.length === 0 ? reasons[cause] : `${reasons[cause]} (${joinWithLimit(details, 4)})`
 }
 
-export function wordNotUnderstood(situation: ChangeNotUnderstood): {
-  readonly facts: readonly FactLine[]
-  readonly accepting: string
-} {
-  const fix = fixes[situation.cause]
+export function wordNotUnderstood(situation: ChangeNotUnderstood): CodeWords {
+  const advice = fixes[situation.cause]
   return {
     facts: [
-      { label: 'Why', text: wordReason(situation) },
+      why(wordReason(situation)),
       { label: 'File', text: situation.file },
-      ...(fix === undefined ? [] : [{ label: 'Fix', text: fix }]),
+      ...(advice === undefined ? [] : [fix(advice)]),
     ],
     accepting: 'Go on without checking it. If it cuts a connection, this review does not notice.',
   }

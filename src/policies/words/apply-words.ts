@@ -4,7 +4,7 @@ import { joinWithLimit } from '#base/text'
 import type { LeftOutPolicy } from '#policies/files/deployed-state'
 import type { ApplyPlan, Deployment } from '#policies/review/apply-plan'
 import { layOutDenyApply } from './deny-words'
-import { type Block, field } from './layout'
+import { type Block, commandList, field } from './layout'
 
 /** A trial shows nothing unless something records it, so none is offered for watching `afterRecording`. */
 export function layOutApplyPlan(given: ApplyPlan, afterRecording = false): readonly Block[] {
@@ -185,7 +185,5 @@ function layOutCommands(plan: ApplyPlan): readonly Block[] {
         : 'Watch for a week while you record. Nothing that works today is dropped, and a review lists what would be:',
     commands: watch,
   }
-  const enforcing: readonly Block[] =
-    enforce.length === 0 ? [] : [{ kind: 'commands', label: '', intro: 'Or enforce now:', commands: enforce }]
-  return [watching, ...enforcing, ...field('', more)]
+  return [watching, ...commandList('', 'Or enforce now:', enforce), ...field('', more)]
 }

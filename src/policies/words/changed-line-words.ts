@@ -4,12 +4,12 @@ import { distinctValues } from '#base/distinct-values'
 import { undefinedOnError } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
-import { accessFile } from '#policies/access/access-line'
 import type { LineUncompiled } from '#policies/change/codes/line-uncompiled'
 import type { ChangedDecision, ChangeReview } from '#policies/change/review-change'
 import type { ChangeSummary } from '#policies/change/summarize-change'
 import { parsePattern } from '#policies/patterns/parse-pattern'
-import type { Block, FactLine } from './layout'
+import { wordDifferences } from './conflict-words'
+import { type Block, type CodeWords, commandList, why } from './layout'
 import { wordPlaces } from './place-words'
 
 /** An approver must not miss these, so they begin the first line. */
@@ -38,31 +38,19 @@ export function wordOneEnded({ oneEnded = [] }: ChangeSummary): readonly string[
   )
 }
 
-export function wordUncompiled(situation: LineUncompiled): { readonly facts: readonly FactLine[] } {
-  const { opened, closed, defaultDenies, undefinedLines, unlisted, oneEnded } = situation
-  const linesOf = (texts: readonly string[], problem: string): readonly FactLine[] =>
-    texts.length === 0 ? [] : [{ label: 'Why', text: `${joinWithLimit(texts, 5)}: ${problem}` }]
-  const facts = [
-    ...linesOf(opened, 'a line allows this, and no rule does'),
-    ...linesOf(closed, 'no line allows this any more, and a rule still does'),
-    ...linesOf(defaultDenies, 'the namespace line has this default deny, and no policy does'),
-    ...linesOf(undefinedLines, 'this line has no rules yet'),
-    ...linesOf(unlisted, `a policy of Portolan's has this rule, and ${accessFile} lacks this line`),
-    ...linesOf(oneEnded, 'a line allows this at one end, and the other end denies it'),
-  ]
-  return { facts }
+export function wordUncompiled(situation: LineUncompiled): CodeWords {
+  const oneEnded = joinWithLimit(situation.oneEnded, 5)
+  const denied = oneEnded === '' ? [] : [`A line allows ${oneEnded} at one end, but the other end denies it.`]
+  return { facts: [...wordDifferences(situation), ...denied].map(why) }
 }
 
 export function layOutLineSteps({ items, summary }: ChangeReview, directory = 'DIR'): readonly Block[] {
   const connections = distinctValues((summary.oneEnded ?? []).map(({ connection }) => connection)).filter(
     (connection) => undefinedOnError(() => parsePattern(connection.join(' -> '), '')) !== undefined,
   )
-  const compiling: Block = {
-    kind: 'commands',
-    label: 'To fix',
-    intro: 'Make the policies follow the lines, and commit the result:',
-    commands: [shellCommand`portolan policy compile ${directory}`],
-  }
+  const compiling = commandList('To fix', 'Make the policies follow the lines, and commit the result:', [
+    shellCommand`portolan policy compile ${directory}`,
+  ])
   const allowing = connections.slice(0, 5).map(
     ([client, server], at): Block => ({
       kind: 'commands',
@@ -72,7 +60,7 @@ export function layOutLineSteps({ items, summary }: ChangeReview, directory = 'D
     }),
   )
   const needsCompiling = items.some(({ facts: [fact] }) => fact.kind === 'line-uncompiled' && canBeCompiled(fact))
-  return [...(needsCompiling ? [compiling] : []), ...allowing]
+  return [...(needsCompiling ? compiling : []), ...allowing]
 }
 
 /** `policy compile` adds no line: neither that of an added rule, nor that of an end which has not consented. */

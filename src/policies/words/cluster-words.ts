@@ -4,13 +4,7 @@ import { joinWithLimit } from '#base/text'
 import type { ChangedCluster, ListedCluster } from '#policies/review/listed-cluster'
 import type { ReviewStatus } from '#policies/review/report-namespace'
 import { type Block, field, gap } from './layout'
-import { verdictBlock } from './summary-words'
-
-const verdicts: Readonly<Record<ReviewStatus, string>> = {
-  ready: 'READY',
-  'not-ready': 'NOT READY',
-  unknown: 'UNKNOWN',
-}
+import { verdictBlock, verdicts } from './summary-words'
 
 /** Puts the list of clusters below the verdict of a first look. `shown` is the directory that the rest is about. */
 export function withClusterList(
@@ -26,7 +20,7 @@ export function withClusterList(
     ({ directory, status, command }): Block => ({
       kind: 'commands',
       label: '',
-      intro: status === undefined ? `${directory}:` : `${directory} is ${verdicts[status]}:`,
+      intro: status === undefined ? `${directory}:` : `${directory} is ${verdicts[status].verdict}:`,
       commands: [command],
     }),
   )
@@ -58,7 +52,7 @@ function wordChangedCluster({ directory, change, status, record, error }: Change
   if (change === 'added') return `${directory} is new, so it has no base. Review it without --base.`
   if (change === 'removed') return `${directory} is removed.`
   if (error !== undefined) return `${directory} changes, and could not be reviewed: ${error}`
-  const result = status === undefined ? 'changes' : `is ${verdicts[status]}`
+  const result = status === undefined ? 'changes' : `is ${verdicts[status].verdict}`
   return `${directory} ${result}${record === 'none' ? ', judged without a record' : ''}.`
 }
 

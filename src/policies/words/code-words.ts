@@ -14,11 +14,10 @@ import { wordUncompiled } from './changed-line-words'
 import { wordFilesConflict, wordFilesUnchecked } from './conflict-words'
 import { wordRemovedDenyPolicies } from './deny-words'
 import { wordUnreadSource } from './download-words'
-import { note } from './fact-words'
 import { wordNewcomers, wordOfferedGroup, wordUndecidedGroups } from './group-words'
 import { wordForeignRecord, wordLack } from './lack-words'
 import { wordRemovedWorkload } from './lay-out-lifecycle'
-import type { FactLine } from './layout'
+import { type CodeWords, type FactLine, fix, labeled, note, why } from './layout'
 import { wordAccessElsewhere } from './like-words'
 import { wordChangedEntrance, wordClosedPort, wordLimitedWorkload, wordLostDns, wordMovedPort } from './loss-words'
 import { wordRemovedNamespace, wordUnjudgedNamespaces } from './namespace-words'
@@ -36,9 +35,6 @@ import { wordAliasedName, wordSharedExcept } from './plugin-fault-words'
 import { wordRejectedPolicy } from './rejection-words'
 import { wordDeniedRequests } from './request-words'
 
-/** `accepting` is the text of a choice whose effect is `accept`. */
-export type CodeWords = { readonly facts: readonly FactLine[]; readonly accepting?: string }
-
 type Wordings = {
   readonly [Code in ChangeSituation['kind']]: (situation: Extract<ChangeSituation, { kind: Code }>) => CodeWords
 }
@@ -47,8 +43,6 @@ export function wordSituation(situation: ChangeSituation): CodeWords {
   return (wordings[situation.kind] as (own: ChangeSituation) => CodeWords)(situation)
 }
 
-const why = (text: string): FactLine => ({ label: 'Why', text })
-const fix = (text: string): FactLine => ({ label: 'Fix', text })
 const keepsRule = 'Keep the rule. It goes on allowing all of that traffic.'
 
 const wordings: Wordings = {
@@ -94,9 +88,7 @@ const wordings: Wordings = {
       why(
         `you blocked ${count === 1 && !example ? 'this connection' : 'these connections'}, but ${pattern === undefined ? 'a rule' : `the pattern '${pattern}'`} admits ${example ? `${example.client} → ${example.server} on ${example.ports}` : count === 1 ? 'it' : 'them'}`,
       ),
-      ...(needsHandEdit
-        ? [{ label: 'Fix', text: 'narrow the rule by hand, because it admits other connections too' }]
-        : []),
+      ...(needsHandEdit ? [fix('narrow the rule by hand, because it admits other connections too')] : []),
     ],
     accepting: 'Keep the rule. What you blocked goes on working.',
   }),
@@ -146,7 +138,7 @@ const wordings: Wordings = {
   'trial-connections': ({ connections, newestSince, recordedUntil }) => ({
     facts: [
       why(`${counted(connections.length, 'connection works', 'connections work')} only through the trial`),
-      ...firstLines(connections, 12).map((text) => ({ label: 'Uses', text })),
+      ...labeled('Uses', firstLines(connections, 12)),
       note(newestSince === null ? 'none of them was recorded yet' : wordNewest(newestSince, recordedUntil)),
     ],
   }),
@@ -200,7 +192,7 @@ const wordings: Wordings = {
   }),
   'applied-policy-open': ({ admits, neededBy }) => ({
     facts: [
-      ...firstLines(admits, 3).map((text) => ({ label: 'Admits', text })),
+      ...labeled('Admits', firstLines(admits, 3)),
       note('the files lack it, and nothing shows that a deployment deletes it'),
       ...(neededBy.length === 0
         ? []
@@ -391,7 +383,7 @@ function wordUnseen({
         ]
       : []),
     ...(schedule === null ? [] : [note(`its schedule is ${schedule}`)]),
-    ...firstLines(declarations, 3).map((text) => ({ label: 'Source', text })),
+    ...labeled('Source', firstLines(declarations, 3)),
     ...(secrets.length === 0
       ? []
       : [note(`Portolan cannot read the addresses in Secrets: ${joinWithLimit(secrets, 5)}`)]),

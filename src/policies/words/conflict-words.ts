@@ -15,23 +15,20 @@ import type {
 import type { FilesConflict } from '#policies/items/codes/files-conflict'
 import type { FilesUnchecked } from '#policies/items/codes/files-unchecked'
 import { decisionsFile } from '#policies/store/decisions'
-import type { FactLine } from './layout'
+import { type CodeWords, fix, why } from './layout'
 import { renameFlag } from './lifecycle-words'
 import { firstLines } from './phrases'
 
-export function wordFilesConflict({ conflicts }: FilesConflict): { readonly facts: readonly FactLine[] } {
-  const causes = firstLines(conflicts.flatMap(wordConflict), 5).map((text) => ({ label: 'Why', text }))
+export function wordFilesConflict({ conflicts }: FilesConflict): CodeWords {
+  const causes = firstLines(conflicts.flatMap(wordConflict), 5).map(why)
   const needsCompiling = conflicts.some(({ kind }) => kind === 'rules-differ')
   const renamings = conflicts.flatMap((conflict) => (conflict.kind === 'successor-lacks' ? renameFlag(conflict) : []))
-  const fix = {
-    label: 'Fix',
-    text: `run portolan policy compile${needsCompiling ? '' : [...new Set(renamings)].join('')}`,
-  }
-  return { facts: needsCompiling || renamings.length > 0 ? [...causes, fix] : causes }
+  const compiling = fix(`run portolan policy compile${needsCompiling ? '' : [...new Set(renamings)].join('')}`)
+  return { facts: needsCompiling || renamings.length > 0 ? [...causes, compiling] : causes }
 }
 
-export function wordFilesUnchecked({ doubts }: FilesUnchecked): { readonly facts: readonly FactLine[] } {
-  return { facts: firstLines([...new Set(doubts.flatMap(wordDoubt))], 5).map((text) => ({ label: 'Why', text })) }
+export function wordFilesUnchecked({ doubts }: FilesUnchecked): CodeWords {
+  return { facts: firstLines([...new Set(doubts.flatMap(wordDoubt))], 5).map(why) }
 }
 
 export function wordConflict(conflict: LineConflict): readonly string[] {
@@ -72,7 +69,8 @@ export function wordLabels({ workload, path, lines }: LabelsDiffer): readonly st
   ]
 }
 
-function wordDifferences({ opened, closed, defaultDenies, undefinedLines, unlisted }: RulesDiffer): readonly string[] {
+export function wordDifferences(differences: Omit<RulesDiffer, 'kind' | 'namespace'>): readonly string[] {
+  const { opened, closed, defaultDenies, undefinedLines, unlisted } = differences
   const sentence = (texts: readonly string[], word: (list: string) => string): readonly string[] =>
     texts.length === 0 ? [] : [word(joinWithLimit(texts, 3))]
   return [

@@ -6,7 +6,7 @@ import type { DenyPolicyRemoved } from '#policies/change/codes/deny-policy-remov
 import type { Isolation } from '#policies/deny/list-isolations'
 import type { DenyApply } from '#policies/review/apply-plan'
 import type { DenyLimit, DenyPolicySummary } from '#policies/review/summarize-deny-policies'
-import { type Block, type FactLine, field } from './layout'
+import { type Block, type CodeWords, commandList, field, fix, why } from './layout'
 import { counted } from './phrases'
 
 /**
@@ -86,52 +86,40 @@ export function layOutDenyApply(apply: DenyApply | undefined): readonly Block[] 
       ? `The project of ${mark} must list ${names} in its clusterResourceWhitelist.`
       : `If ${mark} has a service account, that needs a ClusterRole for ${names}.`,
   )
-  const blocks: Block[] = []
-  if (commands.length > 0)
-    blocks.push({ kind: 'commands', label: 'Enforce', intro: `Apply the deny policies. ${isAtOnce}:`, commands })
-  else if (isDue)
-    blocks.push(...field('Enforce', [`Deploy the deny policies with the files beside them. ${isAtOnce}.`, ...needs]))
-  if (deletions.length > 0)
-    blocks.push({
-      kind: 'commands',
-      label: isDue ? '' : 'Enforce',
-      intro:
-        'The cluster has deny policies that the files no longer have. Unless another directory has them, delete them:',
-      commands: deletions,
-    })
-  return blocks
+  const deploying = isDue ? [`Deploy the deny policies with the files beside them. ${isAtOnce}.`, ...needs] : []
+  return [
+    ...commandList('Enforce', `Apply the deny policies. ${isAtOnce}:`, commands),
+    ...field('Enforce', commands.length === 0 ? deploying : []),
+    ...commandList(
+      isDue ? '' : 'Enforce',
+      'The cluster has deny policies that the files no longer have. Unless another directory has them, delete them:',
+      deletions,
+    ),
+  ]
 }
 
-export function wordRemovedDenyPolicies({ policies, guarantee, isOutdated, outrankedBy }: DenyPolicyRemoved): {
-  readonly facts: readonly FactLine[]
-  readonly accepting: string
-} {
+export function wordRemovedDenyPolicies({
+  policies,
+  guarantee,
+  isOutdated,
+  outrankedBy,
+}: DenyPolicyRemoved): CodeWords {
   const names = joinWithLimit(policies, 3)
   if (guarantee === null)
     return {
-      facts: [
-        {
-          label: 'Why',
-          text: `no other cluster-wide policy denies what ${names} did, in the same tier or an earlier one`,
-        },
-      ],
+      facts: [why(`no other cluster-wide policy denies what ${names} did, in the same tier or an earlier one`)],
       accepting: 'Go on. The policies of each namespace then decide about those connections.',
     }
   const enforce = `review without --base, and add ${shellCommand`--enforce ${guarantee}`}`
-  let why = `the change deletes or weakens ${names}, so another policy can then open those connections`
-  let fix = `to restore the rules, ${enforce}`
+  const accepting = 'Go on. Nothing then keeps a NetworkPolicy from allowing those connections.'
   if (isOutdated) {
-    why = 'the guarantee now covers connections that its rules do not deny, such as those of a new namespace'
-    fix = `to update the rules, ${enforce}`
-  } else if (outrankedBy !== undefined) {
-    why = `${joinWithLimit(outrankedBy, 3)} can allow or pass those connections first`
-    fix = `narrow those rules, or order them after ${names}`
+    const cause = 'the guarantee now covers connections that its rules do not deny, such as those of a new namespace'
+    return { facts: [why(cause), fix(`to update the rules, ${enforce}`)], accepting }
   }
-  return {
-    facts: [
-      { label: 'Why', text: why },
-      { label: 'Fix', text: fix },
-    ],
-    accepting: 'Go on. Nothing then keeps a NetworkPolicy from allowing those connections.',
+  if (outrankedBy !== undefined) {
+    const cause = `${joinWithLimit(outrankedBy, 3)} can allow or pass those connections first`
+    return { facts: [why(cause), fix(`narrow those rules, or order them after ${names}`)], accepting }
   }
+  const cause = `the change deletes or weakens ${names}, so another policy can then open those connections`
+  return { facts: [why(cause), fix(`to restore the rules, ${enforce}`)], accepting }
 }

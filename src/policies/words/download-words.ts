@@ -2,32 +2,28 @@
 
 import { joinWithLimit } from '#base/text'
 import type { SourceUnread } from '#policies/change/codes/source-unread'
-import type { Block, FactLine } from './layout'
+import { type Block, type CodeWords, type FactLine, fix, why } from './layout'
 
 const unreadCauses: Readonly<Record<SourceUnread['cause'], readonly FactLine[]>> = {
   template: [
-    { label: 'Why', text: 'its policies depend on a variable or a controller outside the files' },
-    { label: 'Fix', text: 'review the rendered manifests' },
+    why('its policies depend on a variable or a controller outside the files'),
+    fix('review the rendered manifests'),
   ],
   chart: [
-    { label: 'Why', text: 'it can change labels, ports or policies' },
-    {
-      label: 'Fix',
-      text: 'add --download (in the Action, download: true) or --charts for a remote chart, --values for a local one, or review the rendered manifests',
-    },
+    why('it can change labels, ports or policies'),
+    fix(
+      'add --download (in the Action, download: true) or --charts for a remote chart, --values for a local one, or review the rendered manifests',
+    ),
   ],
-  'render-failed': [{ label: 'Fix', text: 'correct that, or review the rendered manifests' }],
+  'render-failed': [fix('correct that, or review the rendered manifests')],
   'not-evaluated': [],
 }
 
-export function wordUnreadSource({ cause, reason }: SourceUnread): {
-  readonly facts: readonly FactLine[]
-  readonly accepting: string
-} {
+export function wordUnreadSource({ cause, reason }: SourceUnread): CodeWords {
   // A download does not help a chart whose values are missing.
   const advice = unreadCauses[cause === 'chart' && reason !== null ? 'render-failed' : cause]
   return {
-    facts: [...(reason === null ? [] : [{ label: 'Why', text: reason }]), ...advice],
+    facts: [...(reason === null ? [] : [why(reason)]), ...advice],
     accepting: 'Go on without checking it. If it cuts a connection, this review does not notice.',
   }
 }

@@ -7,13 +7,9 @@ import type { AppliedDifference } from '#policies/assessment/denied-today'
 import type { AddressesFact, BlockedFact, Fact, RecordedTraffic } from '#policies/items/facts'
 import type { Irregularity } from '#policies/needs/routine'
 import { dayMicros } from '#policies/record/traffic'
-import type { FactLine } from './layout'
+import { type FactLine, fix, labeled, note } from './layout'
 import { wordOtherAnswer } from './like-words'
 import { counted, dayOf, firstLines, minuteOf, printCount } from './phrases'
-
-export function note(text: string): FactLine {
-  return { label: 'Note', text }
-}
 
 /** `period` is that of the record. */
 export function wordFact(fact: Fact, period: Period | null = null): readonly FactLine[] {
@@ -23,7 +19,7 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
     case 'not-recorded':
       return [{ label: 'Seen', text: 'not recorded' }]
     case 'declared':
-      return firstLines(fact.declarations, 2).map((text) => ({ label: 'Source', text }))
+      return labeled('Source', firstLines(fact.declarations, 2))
     case 'undeclared':
       return [{ label: 'Source', text: 'no environment variable or ConfigMap that Portolan can read has its address' }]
     case 'shared-setting':
@@ -50,10 +46,7 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
       ]
     case 'proxy-absent':
       return [
-        {
-          label: 'Fix',
-          text: 'for a rule that admits only the proxy, add its workload and its IngressClass or Gateway to the input',
-        },
+        fix('for a rule that admits only the proxy, add its workload and its IngressClass or Gateway to the input'),
       ]
     case 'server-addresses':
       return [note(wordAddresses(fact))]
@@ -66,7 +59,7 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
     case 'pod-without-owner':
       return [note(`${fact.pod} is a pod without an owner`)]
     case 'no-label':
-      return [note(`no label selects ${fact.workload}`), { label: 'Fix', text: fact.advice }]
+      return [note(`no label selects ${fact.workload}`), fix(fact.advice)]
     case 'address-without-owner':
       return [note('the owner of the address is unknown')]
     case 'deny-rule':
@@ -79,15 +72,15 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
     case 'fails-on-reconnect':
       return [{ label: 'Risk', text: 'it will fail when it reconnects, because the applied policies deny it' }]
     case 'record-again':
-      return [{ label: 'Fix', text: 'run portolan record again, and start this workload meanwhile' }]
+      return [fix('run portolan record again, and start this workload meanwhile')]
     case 'needs-no-trial':
-      return [{ label: 'Fix', text: 'let it run before you apply the policies, and review the new record' }]
+      return [fix('let it run before you apply the policies, and review the new record')]
     case 'lookup-refused':
       return [note(`the DNS proxy refuses the lookup of ${fact.name}`)]
     case 'applied-policy':
       return [note(wordAppliedDifference(fact))]
     case 'calico-rule':
-      return [{ label: 'Fix', text: `to allow it, add ${fact.rule} before ${fact.place}` }]
+      return [fix(`to allow it, add ${fact.rule} before ${fact.place}`)]
     case 'selected-by':
       return [{ label: 'Labels', text: `${fact.workload} stands for every pod with ${fact.selector}` }]
     case 'workload-gone':
@@ -101,10 +94,9 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
     }
     case 'rule-has-service-port':
       return [
-        {
-          label: 'Fix',
-          text: `replace ${fact.servicePort} with ${fact.targetPort} in the rule, because a policy sees the targetPort, and not the port of the Service`,
-        },
+        fix(
+          `replace ${fact.servicePort} with ${fact.targetPort} in the rule, because a policy sees the targetPort, and not the port of the Service`,
+        ),
       ]
     case 'peer-absent':
       return [
@@ -147,7 +139,7 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
     case 'needs-own-label':
       return [
         note(`its rule also serves ${joinWithLimit(fact.connections, 3)}, whose pods have the same labels`),
-        { label: 'Fix', text: 'to block it, give one of these workloads a label of its own' },
+        fix('to block it, give one of these workloads a label of its own'),
       ]
     case 'rule-against-guarantee':
       return [
@@ -259,6 +251,6 @@ function wordOtherEnd(policies: readonly string[], namespaces: readonly string[]
   )
   return [
     note(`${joinWithLimit(policies, 3)} denies it at the other end`),
-    { label: 'Fix', text: reviews === '' ? 'allow it there' : `allow it there too, with ${reviews}` },
+    fix(reviews === '' ? 'allow it there' : `allow it there too, with ${reviews}`),
   ]
 }

@@ -8,8 +8,7 @@ import type { MembersDenied } from '#policies/items/codes/members-denied'
 import type { OpenedPairs } from '#policies/items/group-access'
 import type { GroupSign } from '#policies/record/pod-groups'
 import { anyValue } from '#policies/record/required-labels'
-import { note } from './fact-words'
-import type { FactLine } from './layout'
+import { type FactLine, labeled, note, why } from './layout'
 import { counted, firstLines } from './phrases'
 
 function wordSign({ members, sign }: { readonly members: readonly string[]; readonly sign: GroupSign }): string {
@@ -38,19 +37,16 @@ function wordSign({ members, sign }: { readonly members: readonly string[]; read
 export function wordNewcomers(newcomers: MembersDenied['newcomers']): readonly FactLine[] {
   if (newcomers.length === 0) return []
   const lines = newcomers.map(({ id, title, days }) => `${id}  ${title}, on ${counted(days, 'day')}`)
-  return ['these are new or rare, so block any that you do not expect by its own id:', ...firstLines(lines, 4)].map(
-    (text) => ({
-      label: 'Unusual',
-      text,
-    }),
-  )
+  return labeled('Unusual', [
+    'these are new or rare, so block any that you do not expect by its own id:',
+    ...firstLines(lines, 4),
+  ])
 }
 
 export function wordOfferedGroup({ pods, members, offer, example }: GroupOffered): readonly FactLine[] {
-  if (offer === null)
-    return [{ label: 'Why', text: `you stated this group, but the rules for ${example} name only its present members` }]
+  if (offer === null) return [why(`you stated this group, but the rules for ${example} name only its present members`)]
   return [
-    { label: 'Why', text: wordSign({ members, sign: offer.sign }) },
+    why(wordSign({ members, sign: offer.sign })),
     ...(offer.isAlike ? [] : [note('they have different peers, so they may be separate applications')]),
     note(`without the group, a new member has no rule for a connection such as ${example}`),
     {

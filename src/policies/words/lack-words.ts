@@ -4,8 +4,8 @@ import { shellCommand } from '#base/shell-command'
 import type { RecordForeign } from '#policies/items/codes/record-foreign'
 import type { RecordIncomplete } from '#policies/items/codes/record-incomplete'
 import { type LackDetail, type LackKind, solverLabel } from '#policies/items/record-lacks'
-import { note, patternLine } from './fact-words'
-import type { FactLine } from './layout'
+import { patternLine } from './fact-words'
+import { type CodeWords, type FactLine, fix, note, why } from './layout'
 import { counted, firstLines } from './phrases'
 
 type LackWords = {
@@ -13,8 +13,6 @@ type LackWords = {
   readonly fix: (lack: RecordIncomplete) => FactLine
   readonly accepting: string
 }
-
-const fix = (text: string): FactLine => ({ label: 'Fix', text })
 
 const lackWords: Readonly<Record<LackKind, LackWords>> = {
   length: {
@@ -84,13 +82,13 @@ const lackWords: Readonly<Record<LackKind, LackWords>> = {
 
 const maxDetails = 5
 
-export function wordLack(lack: RecordIncomplete): { readonly facts: readonly FactLine[]; readonly accepting: string } {
+export function wordLack(lack: RecordIncomplete): CodeWords {
   const words = lackWords[lack.lack]
   const details = firstLines(lack.details.map(wordDetail), maxDetails).map(note)
   const risk = isOnlyUnansweredUdp(lack)
     ? 'all other traffic is recorded, so this matters only if a pod receives UDP without replying'
     : words.risk
-  return { facts: [{ label: 'Why', text: risk }, ...details, words.fix(lack)], accepting: words.accepting }
+  return { facts: [why(risk), ...details, words.fix(lack)], accepting: words.accepting }
 }
 
 function wordDetail(detail: LackDetail): string {
@@ -156,11 +154,11 @@ function withRestart(advice: string, { subjects, clusterFlags = '' }: RecordInco
   }
 }
 
-export function wordForeignRecord({ source, podCount, examples }: RecordForeign): ReturnType<typeof wordLack> {
+export function wordForeignRecord({ source, podCount, examples }: RecordForeign): CodeWords {
   const pods = `${counted(podCount, source === 'flows' ? 'pod' : 'running pod')}, such as ${examples.join(', ')}`
   return {
     facts: [
-      { label: 'Why', text: `the cluster has none of ${source === 'flows' ? 'their' : 'its'} ${pods}` },
+      why(`the cluster has none of ${source === 'flows' ? 'their' : 'its'} ${pods}`),
       {
         ...fix(
           source === 'broker'

@@ -1,7 +1,7 @@
 /** Lays out the auditor's report. It states facts, and has neither flags nor advice. */
 
 import { groupBy } from '#base/group-by'
-import { joinWithLimit } from '#base/text'
+import { capitalize, joinWithLimit } from '#base/text'
 import type { AcceptedRisk } from '#policies/review/accepted-risks'
 import type { Audit } from '#policies/review/audit-review'
 import { rowOfWaiting } from '#policies/review/list-waiting'
@@ -182,7 +182,7 @@ function rowOfRisks(same: readonly Omit<AcceptedRisk, 'kind'>[], word: (names: s
   const dates = [...new Set(same.flatMap((risk) => risk.dates ?? []))].sort()
   const reasons = [...new Set(same.flatMap(({ reason }) => reason ?? []))]
   return [
-    `${sentence.charAt(0).toUpperCase()}${sentence.slice(1)}.`,
+    `${capitalize(sentence)}.`,
     dates.length > maxNames ? `${dates[0]} to ${dates.at(-1)}` : joinWithLimit(dates, maxNames) || 'not stored',
     firstLines(reasons, 2 * maxNames).join('; '),
   ]

@@ -19,7 +19,7 @@ import { layOutDownload } from './download-words'
 import { besideClosed, layOutAccess, wordUnexplained } from './lay-out-access'
 import { layOutItem } from './lay-out-items'
 import { layOutLifecycleSteps } from './lay-out-lifecycle'
-import { type Block, field, gap } from './layout'
+import { type Block, commandList, field, gap } from './layout'
 import { placeOf } from './lifecycle-words'
 import { wordEntrances } from './loss-words'
 import { layOutChangedPatterns, wordWeakenedGuarantees } from './pattern-words'
@@ -358,12 +358,9 @@ function layOutNextSteps(
   const needsEdit = items.some(({ isAcceptable, choices }) =>
     choices.some(({ verb }) => !isAcceptable || verb !== 'allow'),
   )
-  const deciding: Block = {
-    kind: 'commands',
-    label: 'To decide',
-    intro: 'Add the flags of a choice to this command, which edits the policies:',
-    commands: [command],
-  }
+  const deciding = commandList('To decide', 'Add the flags of a choice to this command, which edits the policies:', [
+    command,
+  ])
   const accepting: Block = {
     kind: 'commands',
     label: 'To accept',
@@ -373,7 +370,7 @@ function layOutNextSteps(
   return [
     ...layOutReplacements(items, command),
     ...layOutDeclaredRepair(items, { command, linePlace }),
-    ...(needsEdit ? [deciding] : []),
+    ...(needsEdit ? deciding : []),
     ...(acceptable.length > 0 ? [accepting] : []),
   ]
 }
@@ -388,12 +385,6 @@ function layOutReplacements(items: readonly ChangeItem[], command: string): read
     certain.map(({ successor }) => successor),
     3,
   )
-  return [
-    {
-      kind: 'commands',
-      label: 'If renamed',
-      intro: `This gives ${successors} the access and the decisions of what the change removes:`,
-      commands: [command + certain.map(({ id }) => ` --allow ${id}`).join('')],
-    },
-  ]
+  const intro = `This gives ${successors} the access and the decisions of what the change removes:`
+  return commandList('If renamed', intro, [command + certain.map(({ id }) => ` --allow ${id}`).join('')])
 }

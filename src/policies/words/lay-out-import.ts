@@ -12,8 +12,9 @@ import { layOutEditedFiles } from './apply-words'
 import type { LinesLayout } from './lay-out-lines'
 import { layOutFindings } from './lay-out-lines'
 import type { Block } from './layout'
-import { field } from './layout'
+import { commandList, field } from './layout'
 import { counted, firstLines } from './phrases'
+import { verdictBlock } from './summary-words'
 
 export type ImportLayout = Omit<LinesLayout, 'action' | 'paths'> & {
   readonly written: readonly string[]
@@ -57,17 +58,12 @@ function verdictOf({ status, imported, staying, conflicts }: ImportReport): Bloc
   const done = `${staying.length === 0 ? total : `${imported.length} of ${total}`} became lines. Each end admits exactly what it did.`
   if (status === 'not-ready') {
     const text = imported.length === 0 ? 'No file was changed.' : done
-    return {
-      kind: 'verdict',
-      verdict: 'NOT READY',
-      tone: 'bad',
-      text: `${text} The files have ${counted(conflicts.length, 'conflict')}.`,
-    }
+    return verdictBlock(status, [text, `The files have ${counted(conflicts.length, 'conflict')}.`])
   }
   if (imported.length > 0)
     return status === 'ready'
       ? { kind: 'verdict', verdict: 'IMPORTED', tone: 'good', text: done }
-      : { kind: 'verdict', verdict: 'UNKNOWN', tone: 'unsure', text: `${done} Some lines are unchecked.` }
+      : verdictBlock(status, [done, 'Some lines are unchecked.'])
   const text = staying.length === 0 ? 'There is no handwritten policy.' : `No line can replace the ${total}.`
   return { kind: 'verdict', verdict: 'UNCHANGED', text }
 }
@@ -124,8 +120,5 @@ function layOutNextSteps({ imported }: ImportReport, { deployment, kubectlOption
   })
   const intro =
     'Once the cluster has the new policies, delete the old ones. Until then, policy block has no effect there. policy apply deletes only those that it has applied itself:'
-  return [
-    ...(deployment === undefined ? [] : layOutEditedFiles(deployment)),
-    ...(commands.length === 0 ? [] : [{ kind: 'commands', label: 'Then', intro, commands } as const]),
-  ]
+  return [...(deployment === undefined ? [] : layOutEditedFiles(deployment)), ...commandList('Then', intro, commands)]
 }

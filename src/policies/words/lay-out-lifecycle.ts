@@ -4,7 +4,7 @@ import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { RenamedWorkload, WorkloadRemoved } from '#policies/change/codes/workload-removed'
 import type { ChangeReview } from '#policies/change/review-change'
-import type { Block, FactLine } from './layout'
+import { type Block, type CodeWords, commandList, labeled, note, why } from './layout'
 import {
   layOutRemovalsAfterRollout,
   oldLabelsFlag,
@@ -14,16 +14,13 @@ import {
 } from './lifecycle-words'
 import { firstLines } from './phrases'
 
-export function wordRemovedWorkload({ connections, candidates }: WorkloadRemoved): {
-  readonly facts: readonly FactLine[]
-  readonly accepting: string
-} {
-  const note = `${joinWithLimit(candidates, 3)} may be its new name or place, and lacks its lines`
+export function wordRemovedWorkload({ connections, candidates }: WorkloadRemoved): CodeWords {
+  const renaming = `${joinWithLimit(candidates, 3)} may be its new name or place, and lacks its lines`
   return {
     facts: [
-      { label: 'Why', text: 'any pod with its labels would get its access' },
-      ...firstLines(connections, 5).map((text) => ({ label: 'Line', text })),
-      ...(candidates.length === 0 ? [] : [{ label: 'Note', text: note }]),
+      why('any pod with its labels would get its access'),
+      ...labeled('Line', firstLines(connections, 5)),
+      ...(candidates.length === 0 ? [] : [note(renaming)]),
     ],
     accepting: 'Keep the rules, because something else deploys the workload now.',
   }
@@ -31,8 +28,7 @@ export function wordRemovedWorkload({ connections, candidates }: WorkloadRemoved
 
 export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, directory = 'DIR'): readonly Block[] {
   const compile = (flags: string): string => `portolan policy compile${placeOf(directory)}${flags}`
-  const commands = (label: string, intro: string, own: readonly string[]): readonly Block[] =>
-    own.length === 0 ? [] : [{ kind: 'commands', label, intro, commands: own }]
+
   const situations = items.map(({ facts: [situation] }) => situation)
   const removed = situations.filter((situation) => situation.kind === 'workload-removed')
   const open = situations.flatMap((situation) => (situation.kind === 'namespace-open' ? situation.namespaces : []))
@@ -43,20 +39,20 @@ export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, dire
       ...candidates
         .slice(0, 3)
         .flatMap((candidate) =>
-          commands('If renamed', `This gives ${candidate} the lines of ${workload}, which stay for the old pods:`, [
+          commandList('If renamed', `This gives ${candidate} the lines of ${workload}, which stay for the old pods:`, [
             compile(renameFlag({ former: workload, successor: candidate }) + oldLabelsFlag(oldLabels)),
           ]),
         ),
-      ...commands('If deleted', `This deletes every line, rule and policy of ${workload}:`, [
+      ...commandList('If deleted', `This deletes every line, rule and policy of ${workload}:`, [
         removeWorkloadCommand({ workload, oldLabels }, directory),
       ]),
     ]),
     ...moves.flatMap((move) =>
-      commands('If moved', `This gives ${move.successor} the lines that select ${move.former}:`, [
+      commandList('If moved', `This gives ${move.successor} the lines that select ${move.former}:`, [
         compile(renameFlag(move) + oldLabelsFlag(move.oldLabels)),
       ]),
     ),
-    ...commands(
+    ...commandList(
       'Renamed',
       `The rules still match ${joinWithLimit(
         withoutLines.map(({ successor }) => successor),
@@ -70,7 +66,7 @@ export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, dire
       ),
       directory,
     ),
-    ...commands(
+    ...commandList(
       'To close',
       'This writes the default deny, allows the declared calls, and offers a trial:',
       open.length === 0 ? [] : [compile(open.map((name) => shellCommand` --close ${name}`).join(''))],

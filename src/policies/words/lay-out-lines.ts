@@ -28,6 +28,7 @@ import {
   wordUncheckedSelector,
 } from './lifecycle-words'
 import { counted } from './phrases'
+import { verdicts } from './summary-words'
 
 export type LinesAction =
   | { readonly kind: 'allow' | 'block'; readonly connection: TypedConnection }
@@ -108,11 +109,14 @@ function wordAbsentEnds(ends: readonly string[]): readonly string[] {
   return [`The input has no pod of ${joinWithLimit(ends, 8)}. ${applying} to any that appears.`]
 }
 
-const tones = { ready: 'good', 'not-ready': 'bad', unknown: 'unsure' } as const
-
 function verdictOf(report: LinesReport, { action, paths }: LinesLayout): Block {
   const { status, conflicts, warnings } = report
-  const block = (verdict: string, text: string): Block => ({ kind: 'verdict', verdict, tone: tones[status], text })
+  const block = (verdict: string, text: string): Block => ({
+    kind: 'verdict',
+    verdict,
+    tone: verdicts[status].tone,
+    text,
+  })
   if (action.kind === 'allow' || action.kind === 'block') {
     const meant = warnings.find((warning) => warning.kind === 'resolved')?.meant
     const title = meant === undefined ? action.connection.join(' → ') : withPlainArrows(meant)

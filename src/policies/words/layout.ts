@@ -46,6 +46,19 @@ export type FactLine = {
   readonly withoutFlags?: string
 }
 
+/** The facts that only the items of one code have. `accepting` is the text of a choice whose effect is `accept`. */
+export type CodeWords = { readonly facts: readonly FactLine[]; readonly accepting?: string }
+
+export const why = (text: string): FactLine => ({ label: 'Why', text })
+
+export const note = (text: string): FactLine => ({ label: 'Note', text })
+
+export const fix = (text: string): FactLine => ({ label: 'Fix', text })
+
+export function labeled(label: string, texts: readonly string[]): readonly FactLine[] {
+  return texts.map((text) => ({ label, text }))
+}
+
 /** `flags` are the words that make the choice, and `text` says what it does to the traffic. */
 export type ChoiceLine = { readonly flags: string; readonly text: string; readonly risks: readonly string[] }
 
@@ -61,6 +74,11 @@ export const gap: Block = { kind: 'gap' }
 
 export function field(label: string, lines: readonly string[]): readonly Block[] {
   return lines.length === 0 ? [] : [{ kind: 'field', label, lines }]
+}
+
+/** Like `field`, it returns no block for an empty list. */
+export function commandList(label: string, intro: string, commands: readonly string[]): readonly Block[] {
+  return commands.length === 0 ? [] : [{ kind: 'commands', label, intro, commands }]
 }
 
 /** About how many lines the blocks take, before any line wraps. */

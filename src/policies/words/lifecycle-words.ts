@@ -5,7 +5,7 @@ import { joinWithLimit } from '#base/text'
 import type { SuccessorLacks, TypedConnection } from '#policies/check/verdict'
 import type { LinesReport, LineWarning } from '#policies/source/lines-report'
 import type { Block } from './layout'
-import { field } from './layout'
+import { commandList, field } from './layout'
 
 export function wordRemoval(
   connection: TypedConnection,
@@ -28,12 +28,7 @@ export function layOutStayingLine([client, server]: TypedConnection, directory: 
   const command = removeConnectionCommand([client, server], directory)
   return [
     ...field('Cause', [`The line for ${client} → ${server} stays, because it can also stand for other pods or ports.`]),
-    {
-      kind: 'commands',
-      label: 'Fix',
-      intro: 'If those need it, narrow the line, and run policy compile. Otherwise remove it:',
-      commands: [command],
-    },
+    ...commandList('Fix', 'If those need it, narrow the line, and run policy compile. Otherwise remove it:', [command]),
   ]
 }
 
@@ -60,13 +55,8 @@ export function renameFlag({ former, successor }: Pick<SuccessorLacks, 'former' 
 export function layOutLackedLine(conflict: SuccessorLacks, directory: string): readonly Block[] {
   const copying = `portolan policy compile${placeOf(directory)}${renameFlag(conflict)}`
   return [
-    { kind: 'commands', label: 'Fix', intro: `Give ${conflict.successor} that line:`, commands: [copying] },
-    {
-      kind: 'commands',
-      label: '',
-      intro: 'Or remove it:',
-      commands: [removeConnectionCommand(conflict.connection, directory)],
-    },
+    ...commandList('Fix', `Give ${conflict.successor} that line:`, [copying]),
+    ...commandList('', 'Or remove it:', [removeConnectionCommand(conflict.connection, directory)]),
   ]
 }
 
@@ -104,16 +94,10 @@ export function layOutRemovalsAfterRollout(
   removable: readonly RemovableWorkload[],
   directory: string,
 ): readonly Block[] {
-  if (removable.length === 0) return []
   const names = removable.map(({ workload }) => workload)
-  return [
-    {
-      kind: 'commands',
-      label: 'Later',
-      intro: `The rules of ${joinWithLimit(names, 3)} stay for the old pods. Once those are gone, remove them:`,
-      commands: removable.map((one) => removeWorkloadCommand(one, directory)),
-    },
-  ]
+  const intro = `The rules of ${joinWithLimit(names, 3)} stay for the old pods. Once those are gone, remove them:`
+  const commands = removable.map((one) => removeWorkloadCommand(one, directory))
+  return commandList('Later', intro, commands)
 }
 
 type TrialStepLayout = {
@@ -138,8 +122,7 @@ export function layOutTrialStep(
     ...(others.length === 0 ? [] : [applyCommandOf(directory, others)]),
     `${applyCommandOf(directory, closed)} --trial 7d`,
   ]
-  const atOnce: Block = { kind: 'commands', label: '', intro: 'Or enforce the policies at once:', commands: enforce }
-  return [{ kind: 'commands', label: 'Next', intro, commands: trial }, ...(enforce.length === 0 ? [] : [atOnce])]
+  return [...commandList('Next', intro, trial), ...commandList('', 'Or enforce the policies at once:', enforce)]
 }
 
 function applyCommandOf(directory: string, namespaces: readonly string[]): string {

@@ -7,7 +7,7 @@ import type { OtherAnswer, OtherClusterFact } from '#policies/items/facts'
 import type { AnySituation } from '#policies/items/item'
 import type { ReviewItem } from '#policies/review/describe-item'
 import { type Answer, followedAnswerOf } from '#policies/review/questions/question'
-import { type Block, type FactLine, field } from './layout'
+import { type Block, type CodeWords, type FactLine, field } from './layout'
 
 const answers: Readonly<Record<OtherAnswer, string>> = {
   allowed: 'has allowed it',
@@ -55,7 +55,7 @@ export function wordUsualOnlyHere(
   return unmatched.slice(0, 1).map(({ cluster }) => `Of these, ${cluster} has not allowed ${titles}.`)
 }
 
-export function wordAccessElsewhere({ cluster, isGroup }: AccessElsewhere): { readonly facts: readonly FactLine[] } {
+export function wordAccessElsewhere({ cluster, isGroup }: AccessElsewhere): CodeWords {
   const text = isGroup
     ? `${cluster} has this group, and nothing in this cluster suggests it`
     : `${cluster} allows it, and nothing in this cluster has asked for it`

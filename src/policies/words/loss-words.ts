@@ -6,29 +6,27 @@ import type { EntranceChanged, EntranceEdit } from '#policies/change/codes/entra
 import type { ServicePortClosed } from '#policies/change/codes/service-port-closed'
 import type { TargetPortMoved } from '#policies/change/codes/target-port-moved'
 import type { WorkloadLimited } from '#policies/change/codes/workload-limited'
-import type { FactLine } from './layout'
+import { type CodeWords, fix, why } from './layout'
 
-type LossWords = { readonly facts: readonly FactLine[]; readonly accepting: string }
-
-export function wordMovedPort({ from, to, policies }: TargetPortMoved): LossWords {
+export function wordMovedPort({ from, to, policies }: TargetPortMoved): CodeWords {
   return {
     facts: [
-      { label: 'Why', text: 'a policy sees the targetPort, and not the port of the Service' },
-      { label: 'Fix', text: `add port ${to} beside ${from} in ${joinWithLimit(policies, 3)}` },
+      why('a policy sees the targetPort, and not the port of the Service'),
+      fix(`add port ${to} beside ${from} in ${joinWithLimit(policies, 3)}`),
     ],
     accepting: 'Go on. The clients of those rules can no longer call that port of the Service.',
   }
 }
 
-export function wordClosedPort({ admitted, targetPorts, policies }: ServicePortClosed): LossWords {
+export function wordClosedPort({ admitted, targetPorts, policies }: ServicePortClosed): CodeWords {
   const ports = joinWithLimit(targetPorts.map(String), 5)
   const isClosed = admitted === 'nobody'
   const rules = isClosed ? 'no ingress rule has that port' : 'no ingress rule admits every client there any more'
   return {
     facts: [
-      { label: 'Why', text: `it leads to port ${ports} of its pods, and ${rules}` },
+      why(`it leads to port ${ports} of its pods, and ${rules}`),
       { label: 'Policy', text: joinWithLimit(policies, 3) },
-      { label: 'Fix', text: isClosed ? 'admit its clients, or remove the port from the Service' : checkAdvice },
+      fix(isClosed ? 'admit its clients, or remove the port from the Service' : checkAdvice),
     ],
     accepting: `Go on. ${isClosed ? 'Every call to that port' : 'A call of any other client'} will fail.`,
   }
@@ -36,12 +34,12 @@ export function wordClosedPort({ admitted, targetPorts, policies }: ServicePortC
 
 const checkAdvice = 'add --broker or --flows, or make sure that the rules are complete'
 
-export function wordLostDns({ policies }: DnsLost): LossWords {
+export function wordLostDns({ policies }: DnsLost): CodeWords {
   return {
     facts: [
-      { label: 'Why', text: 'their egress is limited, and none of their rules can reach a DNS server' },
+      why('their egress is limited, and none of their rules can reach a DNS server'),
       { label: 'Policy', text: joinWithLimit(policies, 3) },
-      { label: 'Fix', text: 'allow port 53 over UDP and TCP to the DNS pods of the cluster' },
+      fix('allow port 53 over UDP and TCP to the DNS pods of the cluster'),
     ],
     accepting: 'Go on. These pods cannot look up any name.',
   }
@@ -54,23 +52,23 @@ export function wordEntrances(edits: readonly EntranceEdit[]): string {
   return `The change affects the outside clients of ${joinWithLimit(names, 3)}.`
 }
 
-export function wordChangedEntrance({ cause, lost }: EntranceChanged): LossWords {
+export function wordChangedEntrance({ cause, lost }: EntranceChanged): CodeWords {
   const reason =
     cause === 'route'
       ? 'the change deletes this route and keeps its Service, and no other route has that host'
       : `the change gives up ${joinWithLimit(lost, 3)}, which DNS records or outside clients may name`
   return {
-    facts: [{ label: 'Why', text: reason }],
+    facts: [why(reason)],
     accepting: `Go on. Outside clients that still use the former ${cause === 'route' ? 'host' : 'address'} will fail.`,
   }
 }
 
-export function wordLimitedWorkload({ policies }: WorkloadLimited): LossWords {
+export function wordLimitedWorkload({ policies }: WorkloadLimited): CodeWords {
   return {
     facts: [
-      { label: 'Why', text: 'only recorded traffic shows a call whose address is not in the manifests' },
+      why('only recorded traffic shows a call whose address is not in the manifests'),
       { label: 'Policy', text: joinWithLimit(policies, 3) },
-      { label: 'Fix', text: checkAdvice },
+      fix(checkAdvice),
     ],
     accepting: 'Go on. A call that has no rule will fail.',
   }

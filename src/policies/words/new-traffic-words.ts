@@ -3,7 +3,7 @@
 import { compareText, printBytes } from '#base/text'
 import { wordTraffic } from './fact-words'
 import type { AnyItem } from './item-words'
-import type { Block } from './layout'
+import { type Block, commandList, gap } from './layout'
 import { counted, printCount } from './phrases'
 import { wordPlaces } from './place-words'
 
@@ -74,14 +74,13 @@ export function layOutNewTraffic(items: readonly AnyItem[], command: string): re
       kind: 'rows',
       rows: more === 0 ? rows : [...rows, { text: `and ${printCount(more)} more, which -o wide lists` }],
     },
-    { kind: 'gap' },
-    {
-      kind: 'commands',
-      label: 'Decide',
-      intro: '--allow ID keeps a connection working, and ends its entry here. To see how to block one, run:',
-      commands: [`${command} -i`],
-    },
-    { kind: 'gap' },
+    gap,
+    ...commandList(
+      'Decide',
+      '--allow ID keeps a connection working, and ends its entry here. To see how to block one, run:',
+      [`${command} -i`],
+    ),
+    gap,
   ]
 }
 

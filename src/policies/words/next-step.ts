@@ -2,7 +2,7 @@
 
 import { isBlocking } from '#wire/review-sections'
 import type { AnyItem } from './item-words'
-import type { Block } from './layout'
+import { type Block, commandList, field } from './layout'
 
 export type Commands = {
   /** Repeats the review without its decisions. */
@@ -13,34 +13,21 @@ export type Commands = {
 
 /** Lays out the command that the user should run next. `items` are sorted. Without files, `DIR` stands in the commands. */
 export function layOutNextStep(items: readonly AnyItem[], { command, clusterCommand }: Commands): readonly Block[] {
-  const next = (label: string, intro: string, words: string): Block => ({
-    kind: 'commands',
-    label,
-    intro,
-    commands: [words],
-  })
+  const next = (intro: string, words: string): readonly Block[] => commandList('Next', intro, [words])
   const [first] = items
   const isForbidden = first?.facts.some(
     ({ kind }) => kind === 'against-guarantee' || kind === 'new-pod-against-guarantee',
   )
-  if (command !== clusterCommand && first?.section === 'blocked' && !takes(first, 'allow') && !isForbidden)
-    return [next('Next', 'Only the other end denies it. To decide it there, review all namespaces:', clusterCommand)]
+  if (command !== clusterCommand && first?.section === 'blocked' && !canBeAllowed(first) && !isForbidden)
+    return next('Only the other end denies it. To decide it there, review all namespaces:', clusterCommand)
   const repairs = items.filter(
     (item) => item.section === 'blocked' && item.choices.some(({ isSuggested }) => isSuggested),
   )
   if (repairs.length > 0) {
     const onward = onwardCalls(repairs, items)
     return [
-      next('Next', 'Restore the connections that are marked as suggested:', `${command} ${allowFlags(repairs)}`),
-      ...(onward.length === 0
-        ? []
-        : [
-            {
-              kind: 'field',
-              label: '',
-              lines: [`Add ${allowFlags(onward)}, or the server's own calls fail next.`],
-            } as const,
-          ]),
+      ...next('Restore the connections that are marked as suggested:', `${command} ${allowFlags(repairs)}`),
+      ...field('', onward.length === 0 ? [] : [`Add ${allowFlags(onward)}, or the server's own calls fail next.`]),
     ]
   }
   const blocking = items.filter(isBlocking)
@@ -49,20 +36,16 @@ export function layOutNextStep(items: readonly AnyItem[], { command, clusterComm
   // A command that writes nothing but the default deny is no help while questions are open.
   const offersUsual = question?.section !== 'blocked' && usual.some((item) => item.recorded || question === undefined)
   if (question === undefined && !items.some(({ section }) => section === 'baseline'))
-    return offersUsual ? [next('Next', 'Write the usual rules and the default deny:', `${command} --allow usual`)] : []
+    return offersUsual ? next('Write the usual rules and the default deny:', `${command} --allow usual`) : []
   if (question === undefined && !offersUsual) return []
   return [
-    next('Next', 'Answer one question at a time, here or with --web in a browser:', `${command} -i`),
-    {
-      kind: 'field',
-      label: '',
-      lines: [`Or replace -i with the flags of your choices${offersUsual ? ', and --allow usual' : ''}.`],
-    },
+    ...next('Answer one question at a time, here or with --web in a browser:', `${command} -i`),
+    ...field('', [`Or replace -i with the flags of your choices${offersUsual ? ', and --allow usual' : ''}.`]),
   ]
 }
 
-function takes({ choices }: AnyItem, verb: string): boolean {
-  return choices.some((choice) => choice.verb === verb)
+function canBeAllowed({ choices }: AnyItem): boolean {
+  return choices.some(({ verb }) => verb === 'allow')
 }
 
 function allowFlags(items: readonly AnyItem[]): string {
@@ -82,7 +65,7 @@ function onwardCalls(repairs: readonly AnyItem[], items: readonly AnyItem[]): re
       (item.kind === 'denied' || item.kind === 'unseen') &&
       item.section !== 'blocked' &&
       item.recorded === undefined &&
-      takes(item, 'allow') &&
+      canBeAllowed(item) &&
       item.connections.some(({ source }) => servers.has(source)),
   )
 }

@@ -11,8 +11,7 @@ import {
   printValues,
 } from '#policies/files/policy-release'
 import type { RuleOpen } from '#policies/items/codes/rule-open'
-import { note } from './fact-words'
-import type { FactLine } from './layout'
+import { type FactLine, fix, labeled, note, why } from './layout'
 import { counted, firstLines } from './phrases'
 
 const maxMembers = 12
@@ -26,9 +25,9 @@ export function wordOpenRule(situation: RuleOpen): readonly FactLine[] {
   const { hasChanged, release, members = [] } = situation
   const rows = members.map(({ id, title }) => `${id}  ${title}`)
   return [
-    { label: 'Why', text: wordCause(situation) },
+    why(wordCause(situation)),
     ...(hasChanged ? [note('its peers have changed since you accepted it')] : []),
-    ...firstLines(rows, maxMembers).map((text) => ({ label: 'Includes', text })),
+    ...labeled('Includes', firstLines(rows, maxMembers)),
     ...(release === undefined ? [] : [needsNoAnswer, ...wordRelease(release)]),
   ]
 }
@@ -46,7 +45,6 @@ function wordCause({ direction, peers, release, members }: RuleOpen): string {
   return members === undefined ? `the rule ${effect}` : `${members.length} policies have the same rule, which ${effect}`
 }
 
-const fix = (text: string): FactLine => ({ label: 'Fix', text })
 const printValue = ({ path, value }: ChartValue): string => `${path.join('.')} to ${value}`
 const listOf = (names: readonly string[]): string => joinWithLimit([...new Set(names)], 4)
 

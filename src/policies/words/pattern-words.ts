@@ -14,11 +14,9 @@ import type { Review } from '#policies/review/summarize-review'
 import { forwardingFix } from './conflict-words'
 import { doubtWords } from './doubt-words'
 import { wordOpenedPairs } from './group-words'
-import { type Block, type FactLine, field } from './layout'
+import { type Block, type CodeWords, commandList, type FactLine, field, fix, note, why } from './layout'
 import { counted, firstLines } from './phrases'
 import { withReason } from './summary-words'
-
-type Words = { readonly facts: readonly FactLine[]; readonly accepting?: string }
 
 const line = (label: string, text: string): FactLine => ({ label, text })
 
@@ -33,23 +31,23 @@ function wordPlaces(places: readonly string[], reason: string | null = null): Fa
   return line('Stated', withReason(joinWithLimit(places, 3), reason))
 }
 
-const fixWithFlags = (text: string, withoutFlags = ''): FactLine => ({ ...line('Fix', text), withoutFlags })
+const fixWithFlags = (text: string, withoutFlags = ''): FactLine => ({ ...fix(text), withoutFlags })
 
 const exceptionFix = fixWithFlags('to make an exception, repeat its --never with --except PATTERN')
 
 const violations = {
   files: {
     why: 'these policies allow a connection that the guarantee forbids',
-    fixes: [line('Fix', 'narrow or delete a rule that you wrote, or close the open end'), exceptionFix],
+    fixes: [fix('narrow or delete a rule that you wrote, or close the open end'), exceptionFix],
   },
   applied: {
     why: 'the applied policies allow a connection that the guarantee forbids',
-    fixes: [line('Fix', 'the files keep the guarantee, so apply them, and delete the applied policies that they lack')],
+    fixes: [fix('the files keep the guarantee, so apply them, and delete the applied policies that they lack')],
   },
   trial: {
     why: 'a trial allows a connection that the guarantee forbids',
     fixes: [
-      line('Fix', 'end the trial'),
+      fix('end the trial'),
       fixWithFlags(
         "to keep a workload's trial, start it again with --except for the other namespace",
         "to keep a workload's trial, start it again without the other namespace",
@@ -64,27 +62,27 @@ function fixesOfOpen(namespaces: readonly string[]): readonly FactLine[] {
   return [fixWithFlags(`${namespaces.join(' and ')} ${verb} open, so close ${pronoun} with -A ${flags}`), exceptionFix]
 }
 
-export function wordViolation(violation: GuaranteeViolated): Words {
+export function wordViolation(violation: GuaranteeViolated): CodeWords {
   const { state, example, unisolated, openNamespaces, appliedRules, places, reason } = violation
-  const { why } = violations[state]
+
   const fixes = state === 'files' && openNamespaces.length > 0 ? fixesOfOpen(openNamespaces) : violations[state].fixes
   return {
     facts: [
-      line('Why', why),
+      why(violations[state].why),
       wordExample(example),
-      ...(violation.mesh ? wordMeshRoute(violation.mesh).map((text) => line('Note', text)) : []),
+      ...(violation.mesh ? wordMeshRoute(violation.mesh).map(note) : []),
       ...unisolated.map((direction) =>
         line('Open', `no policy limits the ${direction} of the ${direction === 'egress' ? 'client' : 'server'}`),
       ),
       ...appliedRules.slice(0, 3).map(({ policy, path }) => line('Rule', `${path} of the applied ${policy}`)),
       wordPlaces(places, reason),
-      ...(example.way === undefined ? [] : [line('Fix', forwardingFix)]),
+      ...(example.way === undefined ? [] : [fix(forwardingFix)]),
       ...wordUnlistedNamespace(violation),
       ...violation.sameLabels.map((workloads) =>
-        line('Fix', `no label tells ${workloads.join(' from ')}, so give one of them a label of its own`),
+        fix(`no label tells ${workloads.join(' from ')}, so give one of them a label of its own`),
       ),
       ...(state === 'files' ? violation.groups : []).map((pods) => ({
-        ...line('Fix', 'if the rule is that of a group, give it to only the members that use it:'),
+        ...fix('if the rule is that of a group, give it to only the members that use it:'),
         command: shellCommand`--group ${pods}`,
       })),
       ...(violation.blockable === undefined ? [] : [blockingFix(violation.blockable)]),
@@ -103,13 +101,11 @@ function blockingFix([client = '', server = '', directory = '']: readonly string
 function wordUnlistedNamespace({ state, pattern, unlistedNamespace }: GuaranteeViolated): readonly FactLine[] {
   if (state !== 'files' || unlistedNamespace === undefined) return []
   if (!unlistedNamespace.exists)
-    return [
-      line('Note', "its deny policies list only today's namespaces, so a new one that matches the glob escapes them"),
-    ]
-  const fix = `its deny policies do not list ${unlistedNamespace.name}, so update them in a review without --base:`
+    return [note("its deny policies list only today's namespaces, so a new one that matches the glob escapes them")]
+  const advice = `its deny policies do not list ${unlistedNamespace.name}, so update them in a review without --base:`
   return [
     {
-      ...fixWithFlags(fix, `its deny policies do not list ${unlistedNamespace.name}, so update them:`),
+      ...fixWithFlags(advice, `its deny policies do not list ${unlistedNamespace.name}, so update them:`),
       command: shellCommand`--enforce ${pattern}`,
     },
   ]
@@ -124,24 +120,24 @@ function wordMeshRoute({ port, waypoint }: NonNullable<GuaranteeViolated['mesh']
   ]
 }
 
-export function wordUnknownGuarantee({ doubt, example, places, causes = [] }: GuaranteeUnknown): Words {
-  const { why, fix, fixWithoutFlags = fix } = doubtWords[doubt]
+export function wordUnknownGuarantee({ doubt, example, places, causes = [] }: GuaranteeUnknown): CodeWords {
+  const words = doubtWords[doubt]
   return {
     facts: [
-      line('Why', 'Portolan cannot tell whether the guarantee holds'),
-      ...(causes.length === 0 ? [line('Note', why)] : causes.slice(0, 3).map((cause) => line('Cause', cause))),
+      why('Portolan cannot tell whether the guarantee holds'),
+      ...(causes.length === 0 ? [note(words.why)] : causes.slice(0, 3).map((cause) => line('Cause', cause))),
       ...(example === null ? [] : [wordExample(example)]),
       wordPlaces(places),
-      ...(causes.length === 0 ? [fixWithFlags(fix, fixWithoutFlags)] : []),
+      ...(causes.length === 0 ? [fixWithFlags(words.fix, words.fixWithoutFlags ?? words.fix)] : []),
     ],
   }
 }
 
-export function wordDeniedPattern({ example, direction, places, reason }: PatternDenied): Words {
+export function wordDeniedPattern({ example, direction, places, reason }: PatternDenied): CodeWords {
   const end = direction === 'egress' ? 'client' : 'server'
   return {
     facts: [
-      line('Why', `you allowed this pattern, and the ${direction} of the ${end} has no rule for it`),
+      why(`you allowed this pattern, and the ${direction} of the ${end} has no rule for it`),
       wordExample(example),
       wordPlaces(places, reason),
     ],
@@ -157,52 +153,50 @@ export function wordUnmatchedPattern({
   similar,
   places,
   problem,
-}: PatternUnmatched): Words {
-  if (problem !== undefined)
-    return { facts: [line('Why', problem), wordPlaces(places), line('Fix', 'correct the line, or delete it')] }
+}: PatternUnmatched): CodeWords {
+  if (problem !== undefined) return { facts: [why(problem), wordPlaces(places), fix('correct the line, or delete it')] }
   if (isRemoved)
     return {
       facts: [
-        line('Why', `the change removes ${end}, and this pattern still names it`),
+        why(`the change removes ${end}, and this pattern still names it`),
         wordPlaces(places),
-        ...(verb === 'deny' ? [line('Fix', "write the workload's new name in the line, or delete the line")] : []),
+        ...(verb === 'deny' ? [fix("write the workload's new name in the line, or delete the line")] : []),
       ],
     }
   if (isInputPartial)
     return {
       facts: [
-        line('Why', `no pod in the input matches ${end}`),
+        why(`no pod in the input matches ${end}`),
         isMissing
           ? {
-              ...line('Note', 'to test the pattern, add --context or --from'),
+              ...note('to test the pattern, add --context or --from'),
               withoutFlags: "to test the pattern, the review needs the cluster's objects",
             }
-          : line('Note', 'the pattern still applies to pods from elsewhere'),
+          : note('the pattern still applies to pods from elsewhere'),
         ...(similar.length === 0 ? [] : [line('Similar', similar.join(', '))]),
         wordPlaces(places),
       ],
     }
   return {
     facts: [
-      line('Why', isMissing ? `${end} does not exist` : `no pod matches ${end} now`),
-      ...(isMissing ? [] : [line('Note', 'the pattern still applies to future pods')]),
-      ...(isMissing && verb === 'deny' ? [line('Note', 'the guarantee cannot be tested, so it protects nothing')] : []),
+      why(isMissing ? `${end} does not exist` : `no pod matches ${end} now`),
+      ...(isMissing ? [] : [note('the pattern still applies to future pods')]),
+      ...(isMissing && verb === 'deny' ? [note('the guarantee cannot be tested, so it protects nothing')] : []),
       ...(similar.length === 0 ? [] : [line('Similar', similar.join(', '))]),
       wordPlaces(places),
-      ...(verb === 'deny' ? [line('Fix', 'correct the line, or delete it')] : []),
+      ...(verb === 'deny' ? [fix('correct the line, or delete it')] : []),
     ],
   }
 }
 
-export function wordOpenNamespace({ namespaces, isSeries, isNew }: NamespaceOpen): Words {
+export function wordOpenNamespace({ namespaces, isSeries, isNew }: NamespaceOpen): CodeWords {
   const flags = namespaces.slice(0, 3).map((name) => `--start ${name}`)
   return {
     facts: [
-      line(
-        'Why',
+      why(
         `you closed all namespaces, and ${joinWithLimit(namespaces, 3)} ${namespaces.length === 1 ? 'has' : 'have'} no default deny`,
       ),
-      ...(isSeries ? [line('Note', 'these namespaces replace each other, so one decision covers the next ones')] : []),
+      ...(isSeries ? [note('these namespaces replace each other, so one decision covers the next ones')] : []),
       fixWithFlags(
         isNew
           ? 'to close it, run the command under To close'
@@ -259,18 +253,9 @@ export function layOutPatternSummary(
   isAssumed: boolean,
 ): readonly Block[] {
   const onHost = [...new Set(guarantees.flatMap(({ hostNetwork }) => hostNetwork))]
-  const repeating: Block = {
-    kind: 'commands',
-    label: 'Elsewhere',
-    intro: 'To allow the same in another cluster, add this to its review, with its own namespaces:',
-    // They are flags of one command, and not commands that follow each other.
-    commands: [
-      repeatable
-        .slice(0, 10)
-        .map((pattern) => shellCommand`--allow ${pattern}`)
-        .join(' '),
-    ],
-  }
+  // They are flags of one command, and not commands that follow each other.
+  const flags = repeatable.slice(0, 10).map((pattern) => shellCommand`--allow ${pattern}`)
+  const intro = 'To allow the same in another cluster, add this to its review, with its own namespaces:'
   return [
     ...field('Guarantee', [
       ...firstLines(
@@ -301,7 +286,7 @@ export function layOutPatternSummary(
       ),
       ...groups.flatMap(({ pods, opens }) => (opens?.count ? `${pods} opens ${wordOpenedPairs(opens)}` : [])),
     ]),
-    ...(repeatable.length === 0 ? [] : [repeating]),
+    ...commandList('Elsewhere', intro, flags.length === 0 ? [] : [flags.join(' ')]),
   ]
 }
 

@@ -21,10 +21,9 @@ import {
   usualId,
 } from '#policies/review/questions/question'
 import { wordRisk } from './choice-words'
-import { note } from './fact-words'
 import { orderedChoices, wordChoice, wordItem } from './item-words'
 import { usualCaution } from './lay-out-items'
-import type { FactLine } from './layout'
+import { type FactLine, note } from './layout'
 import { wordOverriddenAnswers, wordUsualOnlyHere } from './like-words'
 import { needsNoAnswer, wordRelease } from './open-rule-words'
 import { counted, printCount } from './phrases'

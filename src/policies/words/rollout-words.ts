@@ -8,7 +8,7 @@ import type { PairChange, PairChanges } from '#policies/apply/compare-access'
 import type { ApplyRefusal } from '#policies/apply/find-refusals'
 import type { OpenTrial } from '#policies/apply/list-open-trials'
 import type { ReportedChange, RolloutReport } from '#policies/apply/rollout-report'
-import { type Block, field } from './layout'
+import { type Block, commandList, field } from './layout'
 import { counted, dayOf, firstLines } from './phrases'
 import { wordJobDelay } from './trial-words'
 
@@ -161,9 +161,8 @@ export function layOutDeployedFiles({ trial }: RolloutReport, { commandWith }: R
 
 export function layOutRefusal(refusal: ApplyRefusal, layout: RolloutLayout): readonly Block[] {
   const { commandWith } = layout
-  const withCommands = (intro: string, ...commands: readonly string[]): readonly Block[] => [
-    { kind: 'commands', label: 'Cause', intro, commands },
-  ]
+  const withCommands = (intro: string, ...commands: readonly string[]): readonly Block[] =>
+    commandList('Cause', intro, commands)
   const withoutBridge = (cause: string): readonly Block[] =>
     withCommands(`${cause} To apply the files although calls can fail or pass meanwhile:`, commandWith('--no-bridge'))
   switch (refusal.kind) {
