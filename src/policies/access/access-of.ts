@@ -150,26 +150,28 @@ function endsOfTierPeer(peer: TierPeer): readonly AccessEnd[] {
   return [peer.kind === 'pods' ? endOfTierPods(peer) : otherEnd(peer)]
 }
 
+export function directionsOfPolicy({ policyTypes }: Pick<NetworkPolicy, 'policyTypes'>): readonly Direction[] {
+  return directions.filter((direction) => policyTypes.includes(direction === 'ingress' ? 'Ingress' : 'Egress'))
+}
+
 function standardRules(policy: NetworkPolicy | NamePolicy): readonly AccessRule[] {
   const { namespace } = policy.meta
   const subject = podsIn(namespace, policy.podSelector)
-  return directions
-    .filter((direction) => policy.policyTypes.includes(direction === 'ingress' ? 'Ingress' : 'Egress'))
-    .flatMap((direction) =>
-      policy[direction].map((rule: NetworkPolicyRule & Partial<NameRule>) => {
-        const peers = [
-          ...locate(rule.peers, (peer) => endOfStandardPeer(peer, namespace)),
-          ...locate(rule.names, ({ name }): AccessEnd => ({ kind: 'name', name })),
-        ]
-        return {
-          path: rule.path,
-          direction,
-          subject,
-          peers: peers.length === 0 ? [{ path: rule.path, value: everyone }] : peers,
-          ports: locate(rule.ports, ({ protocol, port = 0, endPort }) => portOfRule(protocol, port, endPort)),
-        }
-      }),
-    )
+  return directionsOfPolicy(policy).flatMap((direction) =>
+    policy[direction].map((rule: NetworkPolicyRule & Partial<NameRule>) => {
+      const peers = [
+        ...locate(rule.peers, (peer) => endOfStandardPeer(peer, namespace)),
+        ...locate(rule.names, ({ name }): AccessEnd => ({ kind: 'name', name })),
+      ]
+      return {
+        path: rule.path,
+        direction,
+        subject,
+        peers: peers.length === 0 ? [{ path: rule.path, value: everyone }] : peers,
+        ports: locate(rule.ports, ({ protocol, port = 0, endPort }) => portOfRule(protocol, port, endPort)),
+      }
+    }),
+  )
 }
 
 function locate<Field extends { readonly path: string }, Value>(

@@ -1,10 +1,13 @@
 /** The text of access, such as `shop/app=web -> shop/app=db on 5432`. Equal access has equal text, and it can be read back. */
 
 import { cacheRecent } from '#base/cache-recent'
+import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { printPortRange } from '#base/port-range'
 import { parsePrefixOrIp, printPrefix } from '#base/prefix'
+import { allConnectionsLabel } from '#network/policy/connection-text'
 import type { LabelSelector, SelectorExpression } from '#objects/model/selector'
+import { printPortNumbers } from '#policies/patterns/port-sets'
 import {
   type Access,
   type AccessEnd,
@@ -26,6 +29,16 @@ export function printAccessSet({ clients, servers, ports }: AccessSet): string {
 
 export function printAccessPorts(ports: AccessSet['ports']): string {
   return sortedOnce(ports.map(printPort)).join()
+}
+
+/** Prints ports as a path or a pair has them, such as `TCP 80,443; UDP 53`. A named port keeps its name. */
+export function printPortsByProtocol(ports: AccessSet['ports']): string {
+  const limited = ports.filter((port) => port.kind !== 'all')
+  if (limited.length < ports.length) return allConnectionsLabel
+  const print = (port: (typeof limited)[number]): string => (port.kind === 'named' ? port.name : printPortNumbers(port))
+  return [...groupBy(limited, ({ protocol }) => protocol)]
+    .map(([protocol, same]) => `${protocol} ${[...new Set(same.map(print))].join()}`)
+    .join('; ')
 }
 
 export function printAccessEnds(ends: readonly AccessEnd[]): string {

@@ -3,6 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { invariant } from '#base/invariant'
 import { compareText } from '#base/text'
+import { expressionsOf } from '#network/policy/lint/covers'
 import type { LabelSelector, SelectorExpression } from '#objects/model/selector'
 import type { AccessEnd } from './access'
 import { type SelectedPods, selectAll } from './access'
@@ -35,11 +36,8 @@ export function podsWith(field: 'namespaces' | 'pods', requirement: SelectorExpr
   return { kind: 'pods', namespaces: selectAll, pods: selectAll, [field]: selector }
 }
 
-export function requirementsOf({ matchLabels, matchExpressions }: LabelSelector): readonly SelectorExpression[] {
-  const ofLabels = Object.entries(matchLabels).map(
-    ([key, value]): SelectorExpression => ({ key, operator: 'In', values: [value] }),
-  )
-  return [...ofLabels, ...matchExpressions].sort((a, b) => compareText(a.key, b.key))
+export function requirementsOf(selector: LabelSelector): readonly SelectorExpression[] {
+  return expressionsOf(selector).toSorted((a, b) => compareText(a.key, b.key))
 }
 
 const opposites = { In: 'NotIn', NotIn: 'In', Exists: 'DoesNotExist', DoesNotExist: 'Exists' } as const

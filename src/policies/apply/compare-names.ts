@@ -1,11 +1,10 @@
 /** Lists the DNS names and Cilium's entities that changed policies gain or lose. No known address stands for those. */
 
-import { allConnectionsLabel } from '#network/policy/connection-text'
 import type { Cluster } from '#objects/model/cluster'
-import { type AccessEnd, type AccessPort, peerSideOf, subjectSideOf } from '#policies/access/access'
+import { type AccessEnd, peerSideOf, subjectSideOf } from '#policies/access/access'
 import { accessOf, type EditablePolicy, type RuleAccess } from '#policies/access/access-of'
+import { printPortsByProtocol } from '#policies/access/access-text'
 import { beyond } from '#policies/access/beyond'
-import { printPortNumbers } from '#policies/patterns/port-sets'
 import { workloadsMatching } from '#policies/trial/trial-workloads'
 import type { PairChange } from './compare-access'
 import type { PolicyObject } from './policy-object'
@@ -23,7 +22,7 @@ export function namedPairsBeyond(
     const workloads = namespace && subject.kind === 'pods' ? workloadsMatching(cluster, namespace, subject.pods) : []
     const subjects = workloads.map(({ workload }) => `${namespace}/${workload.name}`)
     const peer = nameOf(access[peerSideOf(access)]) ?? ''
-    const ports = access.ports.map(printPort).join('; ')
+    const ports = printPortsByProtocol(access.ports)
     return (subjects.length > 0 ? subjects : [`the pods of ${name}`]).map((own) =>
       access.direction === 'egress' ? { client: own, server: peer, ports } : { client: peer, server: own, ports },
     )
@@ -39,9 +38,4 @@ function namedAccessOf(policies: readonly PolicyObject[]): readonly RuleAccess[]
 
 function nameOf(end: AccessEnd): string | undefined {
   return end.kind === 'name' || end.kind === 'entity' ? end.name : undefined
-}
-
-function printPort(port: AccessPort): string {
-  if (port.kind === 'all') return allConnectionsLabel
-  return `${port.protocol} ${port.kind === 'named' ? port.name : printPortNumbers(port)}`
 }

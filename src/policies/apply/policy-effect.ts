@@ -8,7 +8,7 @@ import type { NetworkPolicy } from '#objects/model/network-policy'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import type { TierPolicy } from '#objects/model/tier-policy'
 import { directions, namespaceNameLabel, namespaceOfEnd, podsIn, type SelectedPods } from '#policies/access/access'
-import { type EditablePolicy, endOfCiliumSelector } from '#policies/access/access-of'
+import { directionsOfPolicy, type EditablePolicy, endOfCiliumSelector } from '#policies/access/access-of'
 import type { PolicyObject } from './policy-object'
 
 /**
@@ -46,7 +46,7 @@ export const isolationsOf = memoize(({ parsed }: PolicyObject): readonly Isolate
 export function isolationsOfPolicy(policy: EditablePolicy): readonly IsolatedPods[] {
   const { namespace } = policy.meta
   if (!('specs' in policy))
-    return directionsOf(policy).map((direction) => ({ direction, pods: podsIn(namespace, policy.podSelector) }))
+    return directionsOfPolicy(policy).map((direction) => ({ direction, pods: podsIn(namespace, policy.podSelector) }))
   return policy.specs.flatMap(({ endpointSelector, sections, enableDefaultDeny }) => {
     const pods = endpointSelector && endOfCiliumSelector(endpointSelector.selector, namespace || '*')
     if (pods?.kind !== 'pods') return []
@@ -83,7 +83,7 @@ export function allowsEverything(object: PolicyObject): boolean {
   const policy = networkPolicyOf(object)
   return (
     policy !== undefined &&
-    directionsOf(policy).every((direction) =>
+    directionsOfPolicy(policy).every((direction) =>
       policy[direction].some(({ peers, ports }) => peers.length + ports.length === 0),
     )
   )
@@ -95,8 +95,4 @@ export function networkPolicyOf({ parsed }: PolicyObject): NetworkPolicy | undef
 
 function ciliumSpecsOf({ parsed }: PolicyObject): readonly CiliumSpec[] {
   return parsed?.map === 'ciliumPolicies' ? (parsed.policy as CiliumPolicy).specs : []
-}
-
-function directionsOf({ policyTypes }: Pick<NetworkPolicy, 'policyTypes'>): readonly Direction[] {
-  return directions.filter((direction) => policyTypes.includes(direction === 'ingress' ? 'Ingress' : 'Egress'))
 }

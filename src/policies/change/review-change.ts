@@ -2,7 +2,6 @@
 
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { skippedPolicyFindings } from '#diagnosis/context/platform/skipped-policies'
@@ -306,8 +305,8 @@ function judge(
     ...(entrances.length > 0 && { entrances }),
     ...(renamed.length > 0 && { renamed }),
     decisions: [
-      ...change.addedDecisions.map((decision) => describeAdded(change, decision)),
-      ...change.removedDecisions.map((decision) => describeChanged('removed', decision, change.removedDecisions)),
+      ...describeDecisions('added', change.addedDecisions, change),
+      ...describeDecisions('removed', change.removedDecisions, change),
     ],
     findings: [
       ...(isUnrecorded ? openedAccessNotes(change, all) : []),
@@ -334,25 +333,22 @@ function doubtOf({ situation: { kind } }: ListedItem<ChangeSituation>): number {
   return Number(kind === 'connection-unknown')
 }
 
-function describeAdded({ after, lingering = after, addedDecisions }: Change, decision: Decision): ChangedDecision {
-  const described = describeChanged('added', decision, addedDecisions)
-  const blocks = (decision.verb === 'deny' || decision.verb === 'retire') && !described.isOffer
-  return blocks ? { ...described, result: resultOfDecision(lingering.lasting, decision) } : described
-}
-
-/** `all` are the decisions that change in the same way. Those of one line without ports share their title. */
-function describeChanged(
+/** The denials of one line without ports share their title. */
+function describeDecisions(
   change: ChangedDecision['change'],
-  decision: Decision,
-  all: readonly Decision[],
-): ChangedDecision {
-  const { verb, id, subject, reason = null } = decision
-  const title = shownTitleOf(subject, subjectsOf(all))
-  const client = typeof subject === 'string' ? null : subject.source
-  return { change, verb, id, title, reason, client, isOffer: verb === 'deny' && decision.isDecline === true }
+  decisions: readonly Decision[],
+  { after, lingering = after }: Change,
+): readonly ChangedDecision[] {
+  const subjects = decisions.map(({ subject }) => subject)
+  return decisions.map((decision) => {
+    const { verb, id, subject, reason = null } = decision
+    const client = typeof subject === 'string' ? null : subject.source
+    const isOffer = verb === 'deny' && decision.isDecline === true
+    const described = { change, verb, id, title: shownTitleOf(subject, subjects), reason, client, isOffer }
+    const blocks = change === 'added' && (verb === 'deny' || verb === 'retire') && !isOffer
+    return blocks ? { ...described, result: resultOfDecision(lingering.lasting, decision) } : described
+  })
 }
-
-const subjectsOf = memoize((decisions: readonly Decision[]) => decisions.map(({ subject }) => subject))
 
 function notesOf(change: Change): readonly Finding[] {
   const { states, changedSources, straySources, newDoubts, after, policies } = change

@@ -2,7 +2,7 @@
 
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { acceptance } from '#policies/items/choices'
-import type { AnySituation, Item } from '#policies/items/item'
+import type { AnySituation, Item, ListedItem } from '#policies/items/item'
 import { digestOf, itemId } from '#policies/store/item-id'
 
 type RiskItemFields<Situation extends AnySituation> = Pick<Item<Situation>, 'kind' | 'title' | 'situation'> &
@@ -21,13 +21,14 @@ const sections = { denied: 'question', open: 'open', unseen: 'unseen', unused: '
 export function riskItem<Situation extends AnySituation>(
   { namespace, decisions }: Pick<Assessed, 'namespace' | 'decisions'>,
   { kind, title, situation, meaning, extent, isCommon, parts = [] }: RiskItemFields<Situation>,
-): readonly Item<Situation>[] {
+): readonly ListedItem<Situation>[] {
   const id = itemId(kind, isCommon ? '' : namespace, meaning)
   const digest = extent && digestOf(extent)
   if (decisions.acceptances.get(id)?.some((accepted) => accepted.digest === digest)) return []
   return [
     {
       id,
+      namespace,
       kind,
       section: sections[kind],
       title,

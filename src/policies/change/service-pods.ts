@@ -7,6 +7,7 @@ import { backendPortNumbers } from '#flows/service-backends'
 import { keyOf, labelsMatchSelector } from '#objects/model/meta'
 import { workloadsOf } from '#policies/files/deployed-objects'
 import { keyOfObject } from '#policies/files/policy-manifest'
+import { hasSelector } from '#policies/reach/service-ports'
 import { printOwner } from '#policies/record/pod-owners'
 import { ownersMatching } from '#policies/record/select-pods'
 import type { Change } from './assess-change'
@@ -14,8 +15,6 @@ import { onlyIn } from './compare-sides'
 import type { ChangeSide } from './side'
 
 export type ServicePort = { readonly service: KnownService; readonly port: KnownServicePort }
-
-export const hasSelector = ({ selector }: KnownService): boolean => Object.keys(selector ?? {}).length > 0
 
 export function samePortOf(service: KnownService | undefined, port: KnownServicePort): KnownServicePort | undefined {
   return service?.ports.find((one) => one.port === port.port && one.protocol === port.protocol)

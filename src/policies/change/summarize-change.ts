@@ -159,15 +159,11 @@ const grantsByPolicy = memoize((index: PolicyIndex) => {
     `${object.kind} ${object.namespace} ${orderedTier?.name ?? tier} ${priority}`
   const byScope = groupBy(index.policies, scopeOf)
   const known = new Map<string, ReadonlySet<string>>()
-  return (view: Pick<Assessed, 'context'>, changed: CompiledPolicy): ReadonlySet<string> => {
-    const scope = scopeOf(changed)
-    const found = known.get(scope)
-    if (found !== undefined) return found
-    const grants = allowedPartsOf(byScope.get(scope) ?? [])
-    const texts = new Set(grants.map((grant) => keyOfAllowed(view, grant)))
-    known.set(scope, texts)
-    return texts
-  }
+  return (view: Pick<Assessed, 'context'>, changed: CompiledPolicy): ReadonlySet<string> =>
+    getOrAdd(known, scopeOf(changed), () => {
+      const grants = allowedPartsOf(byScope.get(scopeOf(changed)) ?? [])
+      return new Set(grants.map((grant) => keyOfAllowed(view, grant)))
+    })
 })
 
 type ExaminedRules = Pick<ChangeSummary, 'wide' | 'unmatched' | 'oneEnded' | 'hasNewRules' | 'hasOrdinaryRules'> & {

@@ -68,7 +68,7 @@ function usesToAllow(need: Need, { takesDeclared }: ProposedTraffic): readonly U
   const { uses, endedUses = [], bundle } = need
   const isOfKnownNode = ({ peer }: Use): boolean =>
     peer?.kind === 'recorded' && peer.identity.kind === 'host' && peer.identity.node !== null
-  return [...uses, ...endedUses.map(({ use }) => use)].filter((use) => {
+  return [...uses, ...endedUses].filter((use) => {
     const { fact, peer, isProbe, isGuess, addresses } = use
     if (fact !== undefined) return fact.isAllowed
     if (peer?.kind !== 'recorded') return takesDeclared && ownersOf(need).length === 2 && !bundle?.isStandard

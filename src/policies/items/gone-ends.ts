@@ -99,7 +99,7 @@ function examineAddress({ needs, inventory, hasWrittenRule }: Assessed, address:
   // Only objects that list the present addresses show that this one is not among them.
   const isListed = { 'api-server': apiServers.size > 0, host: nodesByAddress.size > 0 && !isLinkLocal(address) }
   const times = needs
-    .flatMap(({ uses, endedUses = [] }) => [...uses, ...endedUses.map(({ use }) => use)])
+    .flatMap(({ uses, endedUses = [] }) => [...uses, ...endedUses])
     .flatMap(({ fact, lastSeen }) => {
       const peer = fact?.peer.identity
       const isOfPlatform = (peer?.kind === 'api-server' || peer?.kind === 'host') && isListed[peer.kind]

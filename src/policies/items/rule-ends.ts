@@ -1,13 +1,13 @@
 /** Relates the selector of a rule to the workloads and the groups that it names. */
 
 import { memoize } from '#base/memoize'
+import { expressionsOf } from '#network/policy/lint/covers'
 import { matchesSelector } from '#objects/model/selector'
 import { type Access, type AccessEnd, namespaceOfEnd } from '#policies/access/access'
 import { accessOf } from '#policies/access/access-of'
 import { compareWith } from '#policies/access/beyond'
 import { selectsPod } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { requirementsOfSelector } from '#policies/reach/pod-requirements'
 import { membersOfSet } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { selectorOfLabels } from '#policies/record/required-labels'
@@ -43,7 +43,7 @@ export function beyondFiles(view: Assessed, access: readonly Access[]): readonly
       return members.some((member) => selectsPod(end, view.endpointOf(member).of)) && selectsOnly(view, end, members)
     })
     if (group === undefined || end.kind !== 'pods') return end
-    const matchExpressions = [...end.pods.matchExpressions, ...requirementsOfSelector(selectorOfLabels(group.labels))]
+    const matchExpressions = [...end.pods.matchExpressions, ...expressionsOf(selectorOfLabels(group.labels))]
     return { ...end, pods: { ...end.pods, matchExpressions } }
   })
   const lacking = compareWith(accessOf(policiesInFiles(view.workspace, view.namespace)))

@@ -1,9 +1,11 @@
 /** Finds the rules of the current NetworkPolicies that a draft must not widen. */
+
 import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
 import type { NetworkPolicyPeer, NetworkPolicyPort } from '#objects/model/network-policy'
 import { type Pod, resolvePort } from '#objects/model/pod'
 import { matchesSelector } from '#objects/model/selector'
+import { directionsOfPolicy } from '#policies/access/access-of'
 
 export type CurrentRules = { readonly policies: readonly string[]; readonly peers: readonly NetworkPolicyPeer[] }
 
@@ -21,7 +23,7 @@ export function currentRules(
 ): CurrentRules | undefined {
   const rules = [...networkPolicies.values()]
     .filter(({ meta, podSelector }) => meta.namespace === namespace && matchesSelector(podSelector, labels))
-    .filter(({ policyTypes }) => policyTypes.includes(direction === 'ingress' ? 'Ingress' : 'Egress'))
+    .filter((policy) => directionsOfPolicy(policy).includes(direction))
     .flatMap((policy) => policy[direction].map((rule) => ({ ...rule, policy: policy.meta.name })))
     .filter(({ ports }) => ports.length === 0 || ports.some((one) => hasPort(one, port)))
   const wanted = rules.filter(({ peers }) => peers.some(isWanted))

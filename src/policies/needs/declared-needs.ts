@@ -12,6 +12,7 @@ import { type AuditEndpoint, peerDestinations, resolvedPod } from '#network/poli
 import { ownerOfPod, type SelectedPod } from '#policies/record/pod-owners'
 import { labelsText } from '#policies/record/required-labels'
 import type { DeclaredEnd, DeclaredTraffic } from '#policies/rules/declared-rules'
+import { identityOfService } from '#policies/rules/peer-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
 import { anyClient, theApiServer } from '#policies/store/end-titles'
 import {
@@ -256,12 +257,9 @@ export function declaredPlaces(sources: NeedSources, declared: DeclaredEnd, at: 
   if (declared.kind === 'service') {
     const [service] = index.servicesByName.get(declared.service) ?? []
     if (service === undefined || (service.selector === null && service.endpoints.length === 0)) return []
-    const { namespace, name, selector, addresses } = service
-    const address = addresses[0] ?? ''
+    const own = identityOfService(service)
     const identity: PeerIdentity =
-      declared.service === 'default/kubernetes'
-        ? { kind: 'api-server', address, isService: true }
-        : { kind: 'service', address, namespace, name, service, selector }
+      declared.service === 'default/kubernetes' ? { kind: 'api-server', address: own.address, isService: true } : own
     return placesOfIdentity(sources, identity, { ...at, port: declared.port })
   }
   const peer: RulePeer =

@@ -4,7 +4,7 @@ import { getOrAdd } from '#base/get-or-add'
 import { stableLabels } from '#flows/stable-labels'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Lifetimes } from './lifetime'
-import { type EndedUse, type NeedDraft, type PlainEndpoint, sides, type Use } from './need'
+import { type NeedDraft, type PlainEndpoint, sides, type Use } from './need'
 
 /**
  * Moves each use that cannot happen again to the `endedUses` of its need.
@@ -24,12 +24,10 @@ export function setEndedUsesApart(needs: readonly NeedDraft[], lifetimes: Lifeti
       }
   const present = { ...lifetimes, recentLabels }
   for (const need of aged) {
-    const ended: EndedUse[] = []
-    for (const use of need.uses.splice(0)) {
-      const proof = isRecent(use) ? undefined : proofOfEnd(present, need, use)
-      if (proof === undefined) need.uses.push(use)
-      else ended.push({ use, proof })
-    }
+    const ended: Use[] = []
+    for (const use of need.uses.splice(0))
+      if (isRecent(use) || !hasEnded(present, need, use)) need.uses.push(use)
+      else ended.push(use)
     if (ended.length > 0) need.endedUses = [...(need.endedUses ?? []), ...ended]
   }
 }
@@ -37,12 +35,11 @@ export function setEndedUsesApart(needs: readonly NeedDraft[], lifetimes: Lifeti
 /** `recentLabels` has the labels of the recent pods of the owners that have no running pod and no template. */
 type Present = Lifetimes & { readonly recentLabels: ReadonlyMap<PodOwner, ReadonlySet<string>> }
 
-function proofOfEnd(present: Present, need: NeedDraft, { pair, fact }: Use): EndedUse['proof'] | undefined {
-  if (present.isSinceGiven) return 'before-since'
+function hasEnded(present: Present, need: NeedDraft, { pair, fact }: Use): boolean {
   const peer = fact?.peer.identity
-  if (fact?.isFormerPort || (peer?.kind === 'service' && peer.service?.deletedAt !== null)) return 'service-moved'
-  if (sides.some((side) => need[side].kind === 'moving')) return 'address-replaced'
-  return sides.some((side) => hasFormerLabels(present, need[side].owner, pair[side])) ? 'labels-gone' : undefined
+  const hasServiceMoved = fact?.isFormerPort || (peer?.kind === 'service' && peer.service?.deletedAt !== null)
+  if (present.isSinceGiven || hasServiceMoved) return true
+  return sides.some((side) => need[side].kind === 'moving' || hasFormerLabels(present, need[side].owner, pair[side]))
 }
 
 /**

@@ -24,7 +24,7 @@ export function markInexactSelectors(needs: Iterable<NeedDraft>, inventory: PodI
       evidence: shared
         .map(({ owner }) => `no lasting label selects only ${owner.name}: ${labelAdvice(owner)}`)
         .join('. '),
-      widening: { text: `every later run of ${joinWithLimit(others.map(printOwner), 3)} too`, sharedSelectors: shared },
+      widening: { text: `every later run of ${joinWithLimit(others.map(printOwner), 3)} too` },
     }
     for (const need of same) need.bundle = group
   }

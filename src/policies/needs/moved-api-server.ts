@@ -44,8 +44,8 @@ export function joinFormerEndpoints(
     // An address that has a rule of its own was decided as such.
     if (need.lastSeen > (endsOfTerms.get(address) ?? 0) || hasWrittenRule(need)) continue
     const joined = moveTraffic(needs, need, ends)
-    const ended = need.uses.map((use) => ({ use, proof: 'address-replaced' }) as const)
-    joined.endedUses = [...(joined.endedUses ?? []), ...ended]
+
+    joined.endedUses = [...(joined.endedUses ?? []), ...need.uses]
     joined.uses.push(
       ...present.flatMap((one) => usesAt(sources, need, { kind: 'api-server', address: one, isService: false })),
     )

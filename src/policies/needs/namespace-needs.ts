@@ -7,6 +7,7 @@ import type { Labels } from '#flows/ip-owner'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { namespaceLabelsOf } from '#network/policy/evaluate/endpoint-facts'
 import { matchesSelector } from '#objects/model/selector'
+import { namespaceNameLabel } from '#policies/access/access'
 import { commonLabels, withoutNumbers } from '#policies/record/compare-labels'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { anyNamespace, labelsText } from '#policies/record/required-labels'
@@ -25,7 +26,6 @@ import {
 } from './need'
 import type { NeedSources } from './recorded-needs'
 
-const nameLabel = 'kubernetes.io/metadata.name'
 const nextNamespace = 'next-namespace'
 
 /** One namespace's part of a need. `labels` are those of the namespace, without its name. */
@@ -49,7 +49,7 @@ export function addNamespaceNeeds(needs: Map<string, NeedDraft>, sources: NeedSo
       const { owner } = need[side]
       const [use] = need.uses
       if (owner === undefined || use === undefined) return []
-      const { [nameLabel]: _, ...labels } = namespaceLabelsOf(
+      const { [namespaceNameLabel]: _, ...labels } = namespaceLabelsOf(
         sources.evaluator.policyIndex.cluster,
         use.pair[side].endpoint,
       )
@@ -107,7 +107,7 @@ function addNextNamespace(needs: Map<string, NeedDraft>, sources: NeedSources, s
   const endpoint: Endpoint = {
     kind: 'pod',
     pod: { ...pod, podIPs: [], meta: { ...pod.meta, namespace: nextNamespace, labels } },
-    namespaceLabels: { ...namespaceLabels, [nameLabel]: nextNamespace },
+    namespaceLabels: { ...namespaceLabels, [namespaceNameLabel]: nextNamespace },
   }
   const { workload: _, ...notes } = recorded
   next.uses.push({

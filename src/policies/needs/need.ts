@@ -73,12 +73,6 @@ export type Use = {
   readonly isPredicted?: boolean
 }
 
-/** A use that cannot happen again, while its need goes on with other uses. */
-export type EndedUse = {
-  readonly use: Use
-  readonly proof: 'labels-gone' | 'service-moved' | 'address-replaced' | 'before-since'
-}
-
 /** Where a range of ports comes from: a Service lists it, the kernel chooses from it, a program counts upward, or only the ports are known to change. */
 export type PortSource = 'service' | 'kernel' | 'rising' | 'unknown'
 
@@ -88,8 +82,7 @@ export type Widening = {
   readonly peer?: RulePeer
   readonly ports?: PortRange
   readonly portSource?: PortSource
-  /** The ends whose selector also matches the later runs of other owners, until they get a label of their own. */
-  readonly sharedSelectors?: readonly { readonly owner: PodOwner; readonly alsoAdmitted: readonly PodOwner[] }[]
+
   /** The end that `peer` replaces, if both ends can have policies. */
   readonly side?: Side
 }
@@ -127,8 +120,8 @@ export type NeedDraft = {
   /** The type for ICMP, and 0 if it is unknown. */
   readonly port: number
   readonly uses: Use[]
-  /** No policy has to allow these. */
-  endedUses?: readonly EndedUse[]
+  /** The uses that cannot happen again, while the need goes on with others. No policy has to allow these. */
+  endedUses?: readonly Use[]
   /** The calls to a Service of the client's own namespace that is not in the input. No rule is written for these. */
   possibleUses?: readonly Use[]
   readonly facts: Traffic[]
@@ -220,6 +213,13 @@ export function addNeed(needs: Map<string, NeedDraft>, ends: NeedEnds): NeedDraf
     const { source, target, protocol, port } = ends
     return { key, source, target, protocol, port, uses: [], facts: [], reasons: new Set(), lastSeen: 0 }
   })
+}
+
+/** Adds traffic to a need, and returns the need. */
+export function withTraffic(need: NeedDraft, traffic: Traffic): NeedDraft {
+  if (need.facts.at(-1) !== traffic) need.facts.push(traffic)
+  need.lastSeen = Math.max(need.lastSeen, traffic.lastSeen)
+  return need
 }
 
 export function workloadEnd(owner: PodOwner): End {

@@ -6,11 +6,11 @@ import { dnsSpecsOf } from '#network/dns/own-nameservers'
 import { endpointPairsOfConnection, type FlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import type { Cluster } from '#objects/model/cluster'
-import { collectedConnections, type ObservedConnection } from '#policies/record/gather-flows'
+import { collectedConnections } from '#policies/record/gather-flows'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Revisions } from '#policies/record/revisions'
 import type { TrafficRecord } from '#policies/record/traffic-record'
-import { addNeed, type End, type NeedDraft, namedEnd } from './need'
+import { addNeed, type End, type NeedDraft, namedEnd, withTraffic } from './need'
 
 type Sources = { readonly record: TrafficRecord; readonly evaluator: FlowEvaluator; readonly revisions: Revisions }
 
@@ -29,21 +29,15 @@ export function addProxyDenialNeeds(
           const need = addNeed(needs, { source, target, protocol: 'HTTP', port: pair.port })
           need.unevaluated = { kind: 'exempt', why: 'the review does not evaluate HTTP rules' }
           fact.deniedRequest = denial.request
-          addFact(need, fact)
+          withTraffic(need, fact)
         } else if (source.owner !== undefined) {
           const { name, queries } = lookupOf(evaluator.policyIndex.cluster, source.owner, denial.name)
           const need = addNeed(needs, { source, target: namedEnd(name, 'name'), protocol: 'DNS', port: 0 })
           need.lookups = new Set([...(need.lookups ?? []), ...queries])
           need.uses.push({ pair, lastSeen, fact, peer: { kind: 'recorded', identity: peer.identity, at: fact } })
-          addFact(need, fact)
+          withTraffic(need, fact)
         }
       }
-}
-
-function addFact(need: NeedDraft, fact: ObservedConnection): void {
-  if (need.facts.at(-1) === fact) return
-  need.facts.push(fact)
-  need.lastSeen = Math.max(need.lastSeen, fact.lastSeen)
 }
 
 /**

@@ -12,7 +12,6 @@ import { collectedConnections, type ObservedConnection } from '#policies/record/
 import { ownerOfPod, ownerOfService, type PodOwner } from '#policies/record/pod-owners'
 import type { Revisions } from '#policies/record/revisions'
 import type { PodInventory } from '#policies/record/select-pods'
-import type { Traffic } from '#policies/record/traffic'
 import type { SetAside, TrafficRecord } from '#policies/record/traffic-record'
 import { serviceWithoutBackends } from '#policies/rules/peer-rules'
 import { theNodes } from '#policies/store/end-titles'
@@ -27,6 +26,7 @@ import {
   nodesEnd,
   type Unevaluated,
   type UsePeer,
+  withTraffic,
   workloadEnd,
 } from './need'
 import { addProxyDenialNeeds } from './proxy-denial-needs'
@@ -123,12 +123,6 @@ export function serviceBundle(
     key,
     name: { client: source.title, server: service, ports: `:${port}${protocol === 'TCP' ? '' : `/${protocol}`}` },
   }
-}
-
-function withTraffic(need: NeedDraft, traffic: Traffic): NeedDraft {
-  if (need.facts.at(-1) !== traffic) need.facts.push(traffic)
-  need.lastSeen = Math.max(need.lastSeen, traffic.lastSeen)
-  return need
 }
 
 const unknown = (why: string): Unevaluated => ({ kind: 'unknown', why })

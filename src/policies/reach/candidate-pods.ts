@@ -5,7 +5,7 @@ import { isGlob, matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import { type Ip, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
-import { resolvedPod } from '#network/policy/audit/flow-endpoints'
+import { expressionsOf } from '#network/policy/lint/covers'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Labels } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
@@ -13,6 +13,7 @@ import { matchesAllExpressions } from '#objects/model/selector'
 import type { PodsEnd } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { labelsText, selectorOfLabels } from '#policies/record/required-labels'
+import { endpointOfAssumedPod } from '#policies/record/revisions'
 import { evaluateDirectionPorts } from './direction-ports'
 import { sideOf } from './grants'
 import { possiblePodsOf } from './next-replicas'
@@ -23,7 +24,6 @@ import {
   nameTrait,
   type PodDemand,
   type Requirements,
-  requirementsOfSelector,
   traitsOf,
   traitsOfNamespace,
 } from './pod-requirements'
@@ -49,7 +49,7 @@ export function sitesOf(population: Population, end: PodsEnd): readonly Site[] {
       population,
       ownersOfEnd(inventory, end).flatMap((owner) => possiblePodsOf(population, owner)),
     )
-  const required = requirementsOfSelector(selectorOfLabels(end.labels))
+  const required = expressionsOf(selectorOfLabels(end.labels))
   const present = [...namespaces]
     .filter((namespace) => matchesGlob(end.namespace, namespace))
     .map((namespace): Site => ({ namespace, place: placeOf(namespace), required }))
@@ -104,16 +104,8 @@ export function newPod(population: Population, namespace: string, labels: Labels
   return getOrAdd(newPods(population), `${namespace} ${labelsText(labels)}`, () => {
     const { policyIndex, inventory, podAddresses } = population
     const address = podAddresses[0] === undefined ? '' : printIp(podAddresses[0])
-    const identity = {
-      kind: 'pod',
-      address,
-      namespace,
-      name: 'new-pod',
-      workload: null,
-      labels,
-      pod: undefined,
-    } as const
-    const { endpoint, of } = resolvedPod(policyIndex, inventory.index, identity)
+    const pod = { namespace, name: 'new-pod', workload: null, labels }
+    const { endpoint, of } = endpointOfAssumedPod(inventory, policyIndex, pod, address)
     return { title: `a new pod in ${namespace}${withLabels(labels)}`, endpoint, of }
   })
 }

@@ -3,11 +3,10 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import { allConnectionsLabel } from '#network/policy/connection-text'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import type { AccessEnd, AccessPort } from '#policies/access/access'
+import type { AccessEnd } from '#policies/access/access'
 import { accessOf, editablePoliciesIn, type RuleAccess } from '#policies/access/access-of'
-import { printAccessEnd } from '#policies/access/access-text'
+import { printAccessEnd, printPortsByProtocol } from '#policies/access/access-text'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { type Population, presentOwnersOf } from './population'
 import { selects } from './selects'
@@ -45,18 +44,6 @@ export function findAbsentPeers(
     ports: printPortsByProtocol(same.flatMap(({ ports }) => ports)),
     rules: [...new Set(same.map(({ rulePath, policy }) => `${rulePath} of ${printRef(policy)}`))],
   }))
-}
-
-function printPortsByProtocol(ports: readonly AccessPort[]): string {
-  const limited = ports.filter((port) => port.kind !== 'all')
-  if (limited.length < ports.length) return allConnectionsLabel
-  const print = (port: (typeof limited)[number]): string => {
-    if (port.kind === 'named') return port.name
-    return port.from === port.to ? String(port.from) : `${port.from}-${port.to}`
-  }
-  return [...groupBy(limited, ({ protocol }) => protocol)]
-    .map(([protocol, same]) => `${protocol} ${[...new Set(same.map(print))].join()}`)
-    .join('; ')
 }
 
 /** The lists of a workload leave out cluster DNS, and an input often lacks its pods. */

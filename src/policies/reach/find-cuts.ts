@@ -5,6 +5,7 @@ import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
+import { expressionsOf } from '#network/policy/lint/covers'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { matchesAllExpressions } from '#objects/model/selector'
 import type { OutsideEnd } from '#policies/patterns/pattern'
@@ -20,7 +21,7 @@ import { sideOf } from './grants'
 import { possiblePodsOf } from './next-replicas'
 import { type InternetScope, internetMembers, outsideMembers, type Viewpoint, wholeInternet } from './outside-members'
 import { legsOfPattern, oneOfEachEnrollment, oneServerOfEachRoute, portsOnWire } from './pattern-legs'
-import { type Requirements, requirementsOfSelector, traitsOf, traitsOfNamespace } from './pod-requirements'
+import { type Requirements, traitsOf, traitsOfNamespace } from './pod-requirements'
 import type { Member, Population } from './population'
 import { loosestOf } from './possible-traits'
 
@@ -151,7 +152,7 @@ function futurePods(
   selectors: readonly Requirements[],
 ): readonly Member[] {
   const plain = newPod(population, end.namespace, end.labels)
-  const required = requirementsOfSelector(selectorOfLabels(end.labels))
+  const required = expressionsOf(selectorOfLabels(end.labels))
   const avoided = loosestOf(
     selectors.filter((one) => matchesAllExpressions(one, traitsOf(plain.of))),
     required,

@@ -7,6 +7,7 @@
 import { parseIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
+import { expressionsOf } from '#network/policy/lint/covers'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { PatternEnd } from '#policies/patterns/pattern'
 import { isPods, type OutsideEnd, type PodsEnd } from '#policies/patterns/pattern'
@@ -30,7 +31,7 @@ import { exposedPairsOf } from './exposed-pairs'
 import { type DirectionGrants, type Grant, openGrant, requirementsIn, type SelectorsToAvoid, sideOf } from './grants'
 import { waypointsIn, wirePortsBetween, withTunnelPorts } from './mesh-access'
 import { membersUnderAnyName, sitesWithAddresses, unresolvedMembers } from './other-names'
-import { type Requirements, requirementsOfSelector } from './pod-requirements'
+import type { Requirements } from './pod-requirements'
 import type { Member, Population } from './population'
 import { portsOfQuestion, type ReachQuestion } from './question'
 import type { Way } from './ways'
@@ -148,7 +149,7 @@ function searchEndsOf(search: Search, direction: Direction, end: PatternEnd): re
   const exceptedEnds = exceptions.map((one) => (direction === 'egress' ? one.client : one.server)).filter(isPods)
   const excepted = exceptedEnds
     .flatMap((one) => selectorsOfEnd(population.inventory, one))
-    .flatMap(({ selector }) => requirementsOfSelector(selector))
+    .flatMap(({ selector }) => expressionsOf(selector))
   const sites = isPods(end)
     ? [...sitesOf(population, end), ...sitesOfPods(population, podsWithSameLabels(population, end, exceptedEnds))]
     : sitesWithAddresses(population, end)

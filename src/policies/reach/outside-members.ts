@@ -12,6 +12,7 @@ import { partitionAddresses } from '#network/policy/evaluate/address-segments'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction, PeerMatch } from '#network/policy/rules/policy-rule'
+import { anyAddress } from '#policies/needs/need'
 import type { OutsideEnd, PatternEnd } from '#policies/patterns/pattern'
 import { type Member, memberOf, type Population } from './population'
 
@@ -28,9 +29,6 @@ export type PrivateEnd = { readonly kind: 'private' }
 /** A name that no rule has. Without a name, a rule for names may or may not match an address. */
 export const unknownName = 'any.invalid'
 
-/** An address of the internet that no cluster has. It is only evaluated. */
-const publicAddress = '192.88.99.1'
-
 export function outsideMembers(
   population: Population,
   end: OutsideEnd | PrivateEnd,
@@ -41,7 +39,7 @@ export function outsideMembers(
   const at = (title: string, address: string, dnsName = unknownName): readonly Member[] =>
     [parseIp(address) ?? []].flat().map((ip) => memberOf(policyIndex, title, { kind: 'address', ip, dnsName }))
   const named = (names: readonly string[]): readonly Member[] =>
-    [...new Set(names)].flatMap((name) => at(name, publicAddress, name.replaceAll(/\*+/g, 'any')))
+    [...new Set(names)].flatMap((name) => at(name, anyAddress, name.replaceAll(/\*+/g, 'any')))
   const addresses = (
     isWanted: (ip: Ip) => boolean,
     own: readonly Prefix[],
@@ -66,7 +64,7 @@ export function outsideMembers(
       return addresses((ip) => containsIp(end.prefix, ip), [end.prefix])
     case 'internet':
       return [
-        ...at('internet', publicAddress).map((member) => ({ ...member, isInternet: true })),
+        ...at('internet', anyAddress).map((member) => ({ ...member, isInternet: true })),
         ...named(namesIn(policies)),
         ...addresses((ip) => classifyAddress(printIp(ip)) === 'internet', [], edgesOfInternet),
       ]

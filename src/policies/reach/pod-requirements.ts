@@ -14,9 +14,10 @@ import {
 } from '#network/cilium/identities/label'
 import { ciliumPeerOf, ciliumSubjectOf } from '#network/cilium/policy/compile/rule'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
+import { expressionsOf } from '#network/policy/lint/covers'
 import type { PeerMatch, SubjectMatch } from '#network/policy/rules/policy-rule'
 import type { Labels } from '#objects/model/meta'
-import type { LabelSelector, SelectorExpression } from '#objects/model/selector'
+import type { SelectorExpression } from '#objects/model/selector'
 
 export type Requirements = readonly SelectorExpression[]
 
@@ -28,15 +29,6 @@ export const namespaceTrait = 'namespace '
 export const nameTrait = `${namespaceTrait}kubernetes.io/metadata.name`
 export const accountTrait = 'service account'
 
-export function requirementsOfSelector({ matchLabels, matchExpressions }: LabelSelector, prefix = ''): Requirements {
-  return [
-    ...Object.entries(matchLabels).map(
-      ([key, value]) => ({ key: prefix + key, operator: 'In', values: [value] }) as const,
-    ),
-    ...matchExpressions.map((one) => ({ ...one, key: prefix + one.key })),
-  ]
-}
-
 /**
  * Returns the traits that a pod must have to match.
  * An address block requires no trait, and matches by the pod's address.
@@ -47,8 +39,8 @@ export const demandOf = memoize((match: PeerMatch | SubjectMatch): PodDemand => 
       return [
         ...('name' in match.namespaces
           ? [{ key: nameTrait, operator: 'In', values: [match.namespaces.name] } as const]
-          : requirementsOfSelector(match.namespaces.selector, namespaceTrait)),
-        ...requirementsOfSelector(match.pods),
+          : expressionsOf(match.namespaces.selector).map((one) => ({ ...one, key: namespaceTrait + one.key }))),
+        ...expressionsOf(match.pods),
       ]
     case 'own': {
       // Only Cilium's matches have a detail.

@@ -4,7 +4,7 @@ import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { type Ip, ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
 import { memoize, once } from '#base/memoize'
-import { addressBitsOf, type Prefix, parsePrefixOrIp } from '#base/prefix'
+import { addressBitsOf, lastIpOf, type Prefix, parsePrefixOrIp } from '#base/prefix'
 import type { Context } from '#diagnosis/context/context'
 import type { KnownPod } from '#flows/directory'
 import { type AuditEndpoint, podAuditEndpoint, resolvedPod, withoutStable } from '#network/policy/audit/flow-endpoints'
@@ -171,7 +171,7 @@ function samplePodAddresses({ atoms, semantics }: PolicyIndex, inventory: PodInv
   const routers = new Set(networks.filter(isSingleAddress).map(({ ip }) => printIp(ip)))
   const free = networks.flatMap((network): readonly Ip[] => {
     const { family } = network.ip
-    const [first, last] = [ipToBigint(network.ip) + 2n, lastOf(network)]
+    const [first, last] = [ipToBigint(network.ip) + 2n, ipToBigint(lastIpOf(network))]
     const starts = [first, ...atoms[family].starts.filter((start) => start > first)].filter((start) => start <= last)
     return starts.map((start) => ipFromBigint(family, start)).filter((ip) => !routers.has(printIp(ip)))
   })
@@ -181,8 +181,4 @@ function samplePodAddresses({ atoms, semantics }: PolicyIndex, inventory: PodInv
 
 export function isSingleAddress({ ip, length }: Prefix): boolean {
   return length === addressBitsOf(ip.family)
-}
-
-function lastOf({ ip, length }: Prefix): bigint {
-  return ipToBigint(ip) + 2n ** BigInt(addressBitsOf(ip.family) - length) - 1n
 }

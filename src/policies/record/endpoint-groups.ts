@@ -1,5 +1,6 @@
 /** Assigns a number to each group of pods that rules cannot distinguish: those of one workload with the same labels. */
 
+import { getOrAdd } from '#base/get-or-add'
 import type { LocalEndpoint, PeerEndpoint } from '#flows/intern-endpoints'
 import type { Labels } from '#flows/ip-owner'
 
@@ -42,7 +43,5 @@ function podText({ namespace, workload, name, labels, cluster }: GroupedPod): st
 }
 
 function numberOf(numbers: Map<string, number>, text: string): number {
-  const known = numbers.get(text) ?? numbers.size
-  numbers.set(text, known)
-  return known
+  return getOrAdd(numbers, text, () => numbers.size)
 }

@@ -1,6 +1,6 @@
 /** The policy engine under which `generate`, `policy audit` and `policy review` evaluate flows. */
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
-import { type PolicyEngine, policyEngines } from '#diagnosis/context/environment/policy-engines'
+import { policyEngines } from '#diagnosis/context/environment/policy-engines'
 import { withEnforcementAssumed } from '#diagnosis/context/platform/enforcement'
 import type { ObservedFlow } from '#flows/observed-flow'
 import type { Cluster } from '#objects/model/cluster'
@@ -12,16 +12,12 @@ export function withEngineOfFlows(context: Context, flows: readonly ObservedFlow
   return isOpen && flows.some(({ isFromCilium }) => isFromCilium) ? withCilium(context) : context
 }
 
-export const withCilium = memoizePerContext((context) => withEngine(context, 'cilium'))
-
-function withEngine(context: Context, value: PolicyEngine): Context {
+export const withCilium = memoizePerContext((context): Context => {
   const { environment } = context
-  if (environment.policyEngine.value === value) return context
-  return {
-    ...context,
-    environment: { ...environment, policyEngine: { value, source: 'input', evidence: 'the flows' } },
-  }
-}
+  if (environment.policyEngine.value === 'cilium') return context
+  const policyEngine = { value: 'cilium', source: 'input', evidence: 'the flows' } as const
+  return { ...context, environment: { ...environment, policyEngine } }
+})
 
 /** The same objects with only these policies. Policies that could not be read do not matter then. */
 export function withOnlyPolicies(

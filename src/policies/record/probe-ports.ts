@@ -1,5 +1,7 @@
 /** The ports on which the kubelet probes the pods of each workload. */
+
 import { addToGroup } from '#base/group-by'
+import { once } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import { podOfSet, podSetsOf } from '#diagnosis/dependencies/pod-sets'
 import { workloadOfPod } from '#flows/pod-workload'
@@ -11,8 +13,7 @@ export function probePorts(
   { cluster }: Context,
   owners: PodOwners,
 ): (owner: PodOwner) => readonly number[] | undefined {
-  let byOwner: Map<string, number[]> | undefined
-  const list = (): Map<string, number[]> => {
+  const byOwner = once((): ReadonlyMap<string, readonly number[]> => {
     const found = new Map<string, number[]>()
     for (const set of podSetsOf(cluster).values()) {
       const pod = podOfSet(set)
@@ -24,9 +25,6 @@ export function probePorts(
         addToGroup(found, key, resolvePort(pod, port) ?? 0)
     }
     return found
-  }
-  return ({ key }) => {
-    byOwner ??= list()
-    return byOwner.get(key)
-  }
+  })
+  return ({ key }) => byOwner().get(key)
 }

@@ -16,7 +16,7 @@ import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { changesWithRelease } from './label-meanings'
-import { differingKeys, ownerOfPod, type PodOwner, type PodOwners, printOwner } from './pod-owners'
+import { differingKeys, ownerOfPod, type PodOwner, type PodOwners, printOwner, type SelectedPod } from './pod-owners'
 import { jobNameLabel } from './select-job'
 
 type PairEnds = { readonly source: AuditEndpoint; readonly target: AuditEndpoint }
@@ -122,19 +122,22 @@ export function controllerLabels(owner: PodOwner | undefined): Labels {
 }
 
 /** A pod of the workload as it is now, for a connection that was not recorded. */
-export function endpointOfOwner({ index }: PodOwners, policyIndex: PolicyIndex, owner: PodOwner): AuditEndpoint {
+export function endpointOfOwner(owners: PodOwners, policyIndex: PolicyIndex, owner: PodOwner): AuditEndpoint {
   const { namespace, kind, name, running, labelSets } = owner
-  const [labels = {}] = (running.size > 0 ? running : labelSets).values()
+  const [first] = (running.size > 0 ? running : labelSets).values()
   const workload = kind === 'Pod' ? null : { kind, name }
-  return resolvedPod(policyIndex, index, {
-    kind: 'pod',
-    address: '',
-    namespace,
-    name,
-    workload,
-    labels: { ...labels, ...controllerLabels(owner) },
-    pod: undefined,
-  })
+  const labels = { ...first, ...controllerLabels(owner) }
+  return endpointOfAssumedPod(owners, policyIndex, { namespace, name, workload, labels })
+}
+
+/** A pod that neither a flow nor an object has. */
+export function endpointOfAssumedPod(
+  { index }: PodOwners,
+  policyIndex: PolicyIndex,
+  pod: SelectedPod,
+  address = '',
+): AuditEndpoint {
+  return resolvedPod(policyIndex, index, { ...pod, kind: 'pod', address, pod: undefined })
 }
 
 /** A mesh adds these to a pod, so no template has them. */

@@ -9,7 +9,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { Checking, Claim } from '#policies/final/check-claims'
 import { type Recorded, type Replayed, replayRecord } from '#policies/final/replay-record'
-import type { ClusterNeeds, EndedUse, Need } from '#policies/needs/need'
+import type { ClusterNeeds, Need, Use } from '#policies/needs/need'
 import { withoutServiceOfRun } from '#policies/needs/services-of-runs'
 import { collectedConnections } from '#policies/record/gather-flows'
 import type { PodOwner } from '#policies/record/pod-owners'
@@ -61,7 +61,7 @@ function claimAbout(assessment: ClusterAssessment, need: Need): Claim {
 }
 
 const factsOf = memoize(
-  (ended: readonly EndedUse[]): ReadonlySet<Recorded | undefined> => new Set(ended.map(({ use }) => use.fact)),
+  (ended: readonly Use[]): ReadonlySet<Recorded | undefined> => new Set(ended.map(({ fact }) => fact)),
 )
 
 const probesOf = memoize(

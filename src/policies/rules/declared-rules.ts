@@ -10,7 +10,7 @@ import type { Protocol } from '#objects/model/service'
 import { type GenerateCode, generateFinding } from '#policies/findings/generate-findings'
 import { ownerOfPod, type SelectedPod } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
-import { type PeerRuleWithoutPorts, rulePeerOf, rulesOfPeer } from './peer-rules'
+import { identityOfService, type PeerRuleWithoutPorts, rulePeerOf, rulesOfPeer } from './peer-rules'
 import { addRule, type PolicyPort, type RulePeer } from './rule-draft'
 import { rulesOfSeenService } from './seen-rules'
 import type { WorkloadRuleDrafts } from './workload-drafts'
@@ -140,8 +140,7 @@ export function rulesOfDeclaredEnd(
   if (end.kind === 'namespace') return [everyPodOf(end.namespace)]
   const [service] = inventory.index.servicesByName.get(end.service ?? '') ?? []
   if (service !== undefined) {
-    const { namespace, name, selector, addresses } = service
-    const identity = { kind: 'service', address: addresses[0] ?? '', namespace, name, service, selector } as const
+    const identity = identityOfService(service)
     const at = { isEgress: true, protocol, port: end.kind === 'service' ? end.port : Number(port) }
     const via = end.kind === 'service' ? calledServiceOfPeer(inventory.index, identity, end.port) : end.via
     const seen = rulesOfSeenService(inventory, via, protocol)

@@ -1,8 +1,9 @@
 /** Adapts the wide rules of a NetworkPolicy to the cluster's own addresses, and to what its plugin does with `except` and IPv6. */
 
-import { containsPrefix, type Prefix, parsePrefixOrIp } from '#base/prefix'
+import { containsPrefix, type Prefix } from '#base/prefix'
 import { subtractPrefixes } from '#base/subtract-prefixes'
 import type { IpBlockPeer } from '#objects/model/network-policy'
+import type { AddressBlock } from '#policies/access/access'
 import { blocksOfWorld } from './draft-access'
 import type { RulePeer } from './rule-draft'
 import type { WorkloadRuleDrafts } from './workload-drafts'
@@ -21,7 +22,10 @@ export function fitRanges({ ingress, egress }: WorkloadRuleDrafts, options: Rang
 
 function fitPeer(peer: RulePeer, { ownRanges = [], sharesExcepts, lacksIpv6 }: RangeOptions): RulePeer {
   if (peer.kind !== 'ranges' && peer.kind !== 'world') return peer
-  const given = peer.kind === 'ranges' ? peer.blocks : parseBlocks(blocksOfWorld(peer))
+  const given =
+    peer.kind === 'ranges'
+      ? peer.blocks
+      : blocksOfWorld(peer).map((block): IpBlockPeer => ({ ...block, kind: 'ipBlock', path: '' }))
   const isPublicOnly = peer.kind === 'ranges' || peer.isPublicOnly
   const supported = lacksIpv6 ? given.filter(({ cidr }) => cidr.ip.family === 'ipv4') : given
   // A rule without any peer would admit everyone.
@@ -31,18 +35,8 @@ function fitPeer(peer: RulePeer, { ownRanges = [], sharesExcepts, lacksIpv6 }: R
   return { kind: 'ranges', blocks: sharesExcepts ? blocks.flatMap(withoutExcept) : blocks }
 }
 
-function parseBlocks(blocks: ReturnType<typeof blocksOfWorld>): readonly IpBlockPeer[] {
-  const parse = (text: string): readonly Prefix[] => [parsePrefixOrIp(text) ?? []].flat()
-  return blocks.flatMap(({ cidr, except }) =>
-    parse(cidr).map((prefix) => ({ kind: 'ipBlock', path: '', cidr: prefix, except: except.flatMap(parse) }) as const),
-  )
-}
-
 /** Returns the block with an exception for each of these ranges that it has. */
-export function excepting<Block extends Pick<IpBlockPeer, 'cidr' | 'except'>>(
-  block: Block,
-  ranges: readonly Prefix[],
-): Block {
+export function excepting<Block extends AddressBlock>(block: Block, ranges: readonly Prefix[]): Block {
   const except = [...block.except]
   for (const range of ranges.toSorted((a, b) => a.length - b.length))
     if (range.length > 0 && containsPrefix(block.cidr, range) && !except.some((one) => containsPrefix(one, range)))

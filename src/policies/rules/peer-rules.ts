@@ -1,6 +1,6 @@
 /** Converts a peer's identity to rule peers and ports. A Service becomes its backends, because policies apply after DNAT. */
 
-import type { DirectoryIndex, KnownPod } from '#flows/directory'
+import type { DirectoryIndex, KnownPod, KnownService } from '#flows/directory'
 import {
   type HostIdentity,
   isLinkLocal,
@@ -108,6 +108,12 @@ function remotePeer({ namespace, labels }: PodIdentity, cluster: string): PeerRu
   const all = { ...withoutReleaseLabels(labels), [clusterLabelKey]: cluster }
   if (Object.keys(all).length < 2 || !areValidLabels(all) || !isValidNamespace(namespace)) return undefined
   return { peer: { kind: 'pods', namespace, labels: all, expressions: [] } }
+}
+
+/** A Service as the peer of a call that was not recorded. */
+export function identityOfService(service: KnownService): ServiceIdentity {
+  const { namespace, name, selector, addresses } = service
+  return { kind: 'service', address: addresses[0] ?? '', namespace, name, service, selector }
 }
 
 function unattributed(address: string): PeerRuleWithoutPorts {

@@ -1,7 +1,7 @@
 /** Collects one draft rule per peer. The resulting order does not depend on the order of the flows. */
 
 import { getOrAdd } from '#base/get-or-add'
-import { type Family, parseIp } from '#base/ip'
+import { parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { hostPrefix, printPrefix } from '#base/prefix'
 import { compareText, joinWithLimit } from '#base/text'
@@ -40,13 +40,7 @@ export type RulePeer =
   | { readonly kind: 'address'; readonly address: string }
   | { readonly kind: 'unattributed'; readonly address: string }
   /** Clients outside the cluster, except the addresses that were denied. */
-  | {
-      readonly kind: 'world'
-      readonly isPublicOnly: boolean
-      readonly except: readonly string[]
-      /** Its address blocks are only of this family. */
-      readonly family?: Family
-    }
+  | { readonly kind: 'world'; readonly isPublicOnly: boolean; readonly except: readonly string[] }
   /** Peers that no selector or CIDR can name. A NetworkPolicy allows every peer, and Cilium allows these entities. */
   | { readonly kind: 'anywhere'; readonly entities: readonly string[] }
   /** A DNS name. `address` is one of the IPs that the name resolved to. */

@@ -8,7 +8,7 @@ import { calledServiceOfPeer } from '#network/policy/audit/called-service'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import type { LabelSelector } from '#objects/model/selector'
 import type { PodInventory } from '#policies/record/select-pods'
-import { rulesOfPeer } from './peer-rules'
+import { identityOfService, rulesOfPeer } from './peer-rules'
 import { addRule, portText, type RuleDraftAddition, type RuleDrafts, type RulePeer } from './rule-draft'
 import { rulesOfSeenService } from './seen-rules'
 import type { WorkloadRuleDrafts } from './workload-drafts'
@@ -91,15 +91,7 @@ function rulesForDnsService(inventory: PodInventory, services: readonly KnownSer
       const peer = { kind: 'pods', ...usual, expressions: [] } as const
       return [{ peer, ports: [{ protocol, port: dnsPort }], time: 0, isOwn: true }]
     }
-    const { namespace, name, selector } = service
-    const identity = {
-      kind: 'service',
-      address: service.addresses[0] ?? '',
-      namespace,
-      name,
-      service,
-      selector,
-    } as const
+    const identity = identityOfService(service)
     const found = rulesOfPeer(inventory, identity, { isEgress: true, protocol, port: dnsPort })
     const via = calledServiceOfPeer(inventory.index, identity, dnsPort)
     const seen = inventory.view?.heldAddresses?.includes(identity.address)

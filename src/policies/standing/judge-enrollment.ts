@@ -15,8 +15,9 @@ import {
   type WireRoute,
 } from '#network/istio/wire-routes'
 import type { EndpointPair } from '#network/policy/audit/denials'
-import { type AuditEndpoint, resolvedPod } from '#network/policy/audit/flow-endpoints'
+import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import type { Need } from '#policies/needs/need'
+import { endpointOfAssumedPod } from '#policies/record/revisions'
 import type { Later } from './judge-deployed'
 import { judgeNeed } from './judge-need'
 import type { ClassifiedUse, Judging } from './judging'
@@ -157,14 +158,6 @@ function endpointOfWaypoint(
   { pod: { meta }, isAssumed }: Waypoint,
 ): AuditEndpoint {
   const { namespace, name, labels } = meta
-  const identity = {
-    kind: 'pod',
-    address: '',
-    namespace,
-    name,
-    labels,
-    workload: isAssumed ? { kind: 'Deployment', name } : workloadOfPod(meta),
-    pod: undefined,
-  } as const
-  return resolvedPod(policyIndex, inventory.index, identity)
+  const workload = isAssumed ? { kind: 'Deployment', name } : workloadOfPod(meta)
+  return endpointOfAssumedPod(inventory, policyIndex, { namespace, name, workload, labels })
 }

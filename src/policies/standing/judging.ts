@@ -2,7 +2,7 @@
 
 import { ipFromBigint, ipToBigint, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
-import { addressBitsOf, type Prefix } from '#base/prefix'
+import { lastIpOf, type Prefix } from '#base/prefix'
 import { classifyAddress } from '#flows/address'
 import type { EndpointPool } from '#flows/intern-endpoints'
 import type { EndpointPair } from '#network/policy/audit/denials'
@@ -83,9 +83,8 @@ function pointsOf([first, last]: Span, ofRules: readonly Span[]): readonly bigin
   return [...new Set([first, ...edges.filter((point) => point > first && point < last), last])]
 }
 
-function spanOf({ ip, length }: Prefix): Span {
-  const first = ipToBigint(ip)
-  return [first, first + 2n ** BigInt(addressBitsOf(ip.family) - length) - 1n]
+function spanOf(prefix: Prefix): Span {
+  return [ipToBigint(prefix.ip), ipToBigint(lastIpOf(prefix))]
 }
 
 function portSpansOf({ policies }: PolicyIndex): readonly Span[] {

@@ -12,8 +12,10 @@ import type { Cluster } from '#objects/model/cluster'
 import type { Pod } from '#objects/model/pod'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import { directions } from '#policies/access/access'
+import { directionsOfPolicy } from '#policies/access/access-of'
+import { selectorOfLabels } from '#policies/record/required-labels'
 import { namespaceIndex } from './namespace-index'
-import { selectorOfLabels, widestSelectors } from './selectors'
+import { widestSelectors } from './selectors'
 import { workloadsIn } from './trial-workloads'
 
 /** `plugin` closes a pod that no policy selects, as AWS does in strict mode. */
@@ -35,7 +37,7 @@ const policiesByNamespace = memoize(({ networkPolicies }: Cluster) =>
 export function closedSelectors(whole: PolicyIndex, namespace: string, direction: Direction): readonly LabelSelector[] {
   const index = namespaceIndex(whole, namespace)
   const copied = (policiesByNamespace(index.cluster).get(namespace) ?? [])
-    .filter(({ policyTypes }) => policyTypes.includes(direction === 'ingress' ? 'Ingress' : 'Egress'))
+    .filter((policy) => directionsOfPolicy(policy).includes(direction))
     .map(({ podSelector }) => podSelector)
   const workloads = workloadsIn(index.cluster, namespace)
   const everyPod = { selector: selectorOfLabels({}), pods: [unlabeledPod(namespace)] }

@@ -6,6 +6,7 @@ import type { Cluster } from '#objects/model/cluster'
 import { keyOf, type Meta } from '#objects/model/meta'
 import type { NetworkPolicy, NetworkPolicyRule } from '#objects/model/network-policy'
 import { directions } from '#policies/access/access'
+import { directionsOfPolicy } from '#policies/access/access-of'
 import { isOfBridge, printSubject, type TrialSubject } from './trial-marks'
 import { selectsAny, workloadsIn } from './trial-workloads'
 
@@ -37,17 +38,13 @@ export function opensSubject(
   const opening = own.filter(({ podSelector }) => pods === undefined || selectsAny(podSelector, pods))
   return directions.every(
     (direction) =>
-      !closing.some((policy) => hasType(policy, direction)) ||
+      !closing.some((policy) => directionsOfPolicy(policy).includes(direction)) ||
       opening.some((policy) => rulesOf(policy, direction).some(admitsOutside)),
   )
 }
 
-function hasType({ policyTypes }: NetworkPolicy, direction: Direction): boolean {
-  return policyTypes.includes(direction === 'ingress' ? 'Ingress' : 'Egress')
-}
-
 function rulesOf(policy: NetworkPolicy, direction: Direction): readonly NetworkPolicyRule[] {
-  return hasType(policy, direction) ? policy[direction] : []
+  return directionsOfPolicy(policy).includes(direction) ? policy[direction] : []
 }
 
 function allowsEverything({ peers, ports }: NetworkPolicyRule): boolean {

@@ -20,6 +20,8 @@ import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import { isHeadless, type Service } from '#objects/model/service'
 import { directions } from '#policies/access/access'
 import { editablePoliciesIn, isOfPortolan } from '#policies/access/access-of'
+import { commonLabels } from '#policies/record/compare-labels'
+import { selectorOfLabels } from '#policies/record/required-labels'
 import { type AffectedPolicies, affectedPolicies } from './affected-policies'
 import { closedSelectors } from './closed-selectors'
 import { findWorkload, namespacesOf, requireNamespace } from './find-subject'
@@ -33,7 +35,7 @@ import {
   renderOpening,
   type TrialManifest,
 } from './render-trial'
-import { intersect, selectorOfLabels, sharedLabels, widestSelectors } from './selectors'
+import { intersect, widestSelectors } from './selectors'
 import { describeSubject, isOfBridge, printEndCommand, type TrialSubject, trialIdOf } from './trial-marks'
 import {
   portsOf,
@@ -235,7 +237,7 @@ function chooseSelector(context: Context, workload: TrialWorkload): LabelSelecto
     )
   if (unmatchedServices(context, workload, selector).length === 0) return selector
   const ofServices = servicesOf(context.cluster, workload).map((service) => service.selector ?? {})
-  const shared = selectorOfLabels(sharedLabels([...ofServices, ...pods.map(({ meta }) => meta.labels)]))
+  const shared = selectorOfLabels(commonLabels([...ofServices, ...pods.map(({ meta }) => meta.labels)]))
   const isExact = !isEmptySelector(shared) && workloadsMatching(context.cluster, namespace, shared).length === 1
   return isExact ? shared : selector
 }

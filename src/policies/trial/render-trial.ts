@@ -8,8 +8,8 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { isEmptySelector, printSelector } from '#network/policy/selector-text'
 import type { Labels } from '#objects/model/meta'
 import type { LabelSelector } from '#objects/model/selector'
+import { namespaceNameLabel } from '#policies/access/access'
 import { renderSelector } from '#policies/rules/render-rule'
-import { namespaceNameLabel } from './selectors'
 import {
   portsAnnotation,
   printSubject,

@@ -1,4 +1,5 @@
 /** The workloads of a cluster as a trial sees them: their pods, a lasting selector and their declared ports. */
+
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
@@ -12,7 +13,8 @@ import { servicesByNamespace } from '#objects/model/cluster-index'
 import { declaredPorts, type Pod } from '#objects/model/pod'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import type { Protocol, Service } from '#objects/model/service'
-import { selectorOfLabels, sharedLabels } from './selectors'
+import { commonLabels } from '#policies/record/compare-labels'
+import { selectorOfLabels } from '#policies/record/required-labels'
 import { printSubject, type TrialSubject } from './trial-marks'
 
 export type TrialWorkload = Required<TrialSubject> & {
@@ -105,7 +107,7 @@ function lastingSelector({ meta, selector }: PodSet, pods: readonly Pod[]): Labe
   const hasFixedSelector = ['Deployment', 'StatefulSet', 'DaemonSet'].includes(meta.kind)
   if (hasFixedSelector && selector !== undefined && !isEmptySelector(selector)) return selector
   if (meta.kind === 'Job' && meta.generateName === undefined) return selectorOfLabels({ 'job-name': meta.name })
-  const shared = stableLabels(sharedLabels(pods.map((pod) => pod.meta.labels)))
+  const shared = stableLabels(commonLabels(pods.map((pod) => pod.meta.labels)))
   const lasting = Object.entries(shared).filter(
     ([key]) => !versionLabels.includes(key) && !key.endsWith('template-hash'),
   )

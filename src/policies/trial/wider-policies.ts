@@ -2,16 +2,17 @@
  * Finds the policies of a trial that allow more than `policy trial` would. Each rule is checked against the limits of a
  * trial. A comparison with new output would fail whenever a namespace, a policy or a port has changed.
  */
+
 import { containsPrefix, parsePrefix, prefixesOverlap } from '#base/prefix'
+import { coversSelector } from '#network/policy/lint/covers'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { CiliumSpec } from '#objects/model/cilium-policy'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf, type Meta } from '#objects/model/meta'
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyRule } from '#objects/model/network-policy'
 import type { LabelSelector } from '#objects/model/selector'
-import { directions } from '#policies/access/access'
+import { directions, podsIn } from '#policies/access/access'
 import { closedCidrs, nodeEntities } from './render-trial'
-import { isWithin, namespaceNameLabel, selectorOfLabels } from './selectors'
 import { isOfBridge, portsAnnotation, printSubject, type TrialSubject } from './trial-marks'
 import { portsOf, printPort, type TrialWorkload, workloadsIn, workloadsMatching } from './trial-workloads'
 
@@ -75,7 +76,7 @@ function excessOfRule(
 }
 
 function selectsOnlySubject({ cluster, namespace, workload }: TrialScope, selector: LabelSelector): boolean {
-  if (workload?.selector !== undefined && isWithin(selector, workload.selector)) return true
+  if (workload?.selector !== undefined && coversSelector(workload.selector, selector)) return true
   const namesLabel =
     Object.keys(selector.matchLabels).length > 0 || selector.matchExpressions.some(({ operator }) => operator === 'In')
   const selected = workloadsMatching(cluster, namespace, selector)
@@ -87,7 +88,7 @@ function isSubjectPeer(scope: TrialScope, policy: Meta, peer: NetworkPolicyPeer)
   const isInNamespace =
     peer.namespaceSelector === undefined
       ? policy.namespace === scope.namespace
-      : isWithin(peer.namespaceSelector, selectorOfLabels({ [namespaceNameLabel]: scope.namespace }))
+      : coversSelector(podsIn(scope.namespace).namespaces, peer.namespaceSelector)
   return isInNamespace && selectsOnlySubject(scope, peer.podSelector)
 }
 

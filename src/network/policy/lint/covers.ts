@@ -77,11 +77,11 @@ export function coversSelector(outer: LabelSelector, inner: LabelSelector): bool
     for (const key in outer.matchLabels) if (inner.matchLabels[key] !== outer.matchLabels[key]) return false
     if (outer.matchExpressions.length === 0) return true
   }
-  const known = requirementsOf(inner)
-  return requirementsOf(outer).every((wanted) => known.some((one) => implies(one, wanted)))
+  const known = expressionsOf(inner)
+  return expressionsOf(outer).every((wanted) => known.some((one) => implies(one, wanted)))
 }
 
-function requirementsOf({ matchLabels, matchExpressions }: LabelSelector): readonly SelectorExpression[] {
+export function expressionsOf({ matchLabels, matchExpressions }: LabelSelector): readonly SelectorExpression[] {
   const pairs = Object.entries(matchLabels).map(
     ([key, value]): SelectorExpression => ({ key, operator: 'In', values: [value] }),
   )

@@ -42,7 +42,7 @@ export function notUnderstoodItems(
       extent: entries.map(({ digest }) => digest),
       title: titleOf(cause, object ?? file, place),
       situation: { kind: 'change-not-understood', file, cause, details },
-    }).map((item) => ({ ...item, namespace }))
+    })
   })
 }
 

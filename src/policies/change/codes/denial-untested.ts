@@ -34,7 +34,7 @@ export type DenialUntested = { readonly kind: 'denial-untested'; readonly exampl
 
 export function untestedDenialItems(change: Change): readonly ListedItem<DenialUntested>[] {
   return denialsAtRisk(change).flatMap(({ denial, namespace, example }) => {
-    const items = riskItem<DenialUntested>(viewOf(change.after.lasting, namespace), {
+    return riskItem<DenialUntested>(viewOf(change.after.lasting, namespace), {
       kind: 'unseen',
       meaning: `untested denial ${denial.id}`,
       isCommon: true,
@@ -42,7 +42,6 @@ export function untestedDenialItems(change: Change): readonly ListedItem<DenialU
       title: `the input cannot show whether ${shownTitleOf(denial)} stays blocked`,
       situation: { kind: 'denial-untested', example },
     })
-    return items.map((item) => ({ ...item, namespace }))
   })
 }
 

@@ -64,7 +64,7 @@ export function removedDenyPolicyItems(change: Change): readonly ListedItem<Deny
           title,
           situation: { kind: 'deny-policy-removed', ...loss },
         },
-      ).map((item) => ({ ...item, namespace })),
+      ),
     ),
   )
 }

@@ -33,6 +33,16 @@ test('the first line names a lifted denial', async () => {
   expect((await shop.print(...base)).out.split('\n\n')[0]).toMatch(/lifts.*shop\/web → shop\/db:5432/s)
 })
 
+test('a denial without a port is one line, in the words of a pattern', async () => {
+  const shop = await closedSource()
+  await shop.block('shop/web', 'shop/db')
+  shop.copyPolicies('base')
+  shop.deleteLine(ofShop, 'deny shop/web -> shop/db')
+  const { out } = await shop.print(...base)
+  expect(out.match(/\S+ is no longer blocked/g)).toEqual(['shop/db:* is no longer blocked'])
+  expect(out).not.toMatch(/65535|SCTP/)
+})
+
 test('a rule at one end is not called allowed, and the command for the other end is offered', async () => {
   const shop = await closedSource()
   const rule = '    - to: [{podSelector: {matchLabels: {app: mail}}}]\n      ports: [{port: 25, protocol: TCP}]\n'

@@ -44,7 +44,7 @@ export function changedMeshItems(change: Change): readonly ListedItem<MeshChange
         title: `the change ${verb} mesh configuration: ${object}`,
         situation: { kind: 'mesh-changed', object, annotations },
       },
-    ).map((item) => ({ ...item, namespace }))
+    )
   })
 }
 

@@ -26,14 +26,13 @@ export function newTrialItems(change: Change): readonly ListedItem<NamespaceTria
     const { namespace } = subject
     if (closedDirections(viewOf(change.before.lasting, namespace)).length === 0) return []
     const until = printDay(untilMs * 1000)
-    const items = riskItem<NamespaceTrialStarted>(viewOf(after, namespace), {
+    return riskItem<NamespaceTrialStarted>(viewOf(after, namespace), {
       kind: 'open',
       meaning: 'trial of the namespace',
       extent: [until],
       title: `a trial of all of ${namespace}, until ${until}`,
       situation: { kind: 'namespace-trial-started', until },
     })
-    return items.map((item) => ({ ...item, namespace }))
   })
   return [...suspending, ...forgottenTrialItems([...after.workspace.keys()].map((name) => viewOf(after, name)))]
 }

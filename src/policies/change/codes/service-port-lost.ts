@@ -14,6 +14,7 @@ import { workloadsOf } from '#policies/files/deployed-objects'
 import { keyOfObject } from '#policies/files/policy-manifest'
 import type { Item } from '#policies/items/item'
 import { calledServicesOf, hasOnlyFailed, isDeclared, type Need, needTitle } from '#policies/needs/need'
+import { hasSelector } from '#policies/reach/service-ports'
 import { withoutPolicies } from '#policies/record/flow-engine'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import type { Change } from '../assess-change'
@@ -22,7 +23,6 @@ import { isRetired } from '../cut-items'
 import { riskItem } from '../risk-item'
 import {
   editedObjectsOf,
-  hasSelector,
   isScaledDown,
   keepsBackend,
   type ServicePort,

@@ -33,14 +33,13 @@ export function removedWorkloadItems(change: Change, isUnrecorded: boolean): rea
   return removedWorkloadsOf(change).flatMap((removed) => {
     const { workload, name, namespace, connections, candidates, successor, oldLabels } = removed
     if (successor !== undefined || (candidates.length > 0 && !isUnrecorded && removed.isNamed)) return []
-    const items = riskItem<WorkloadRemoved>(viewOf(change.after.lasting, namespace), {
+    return riskItem<WorkloadRemoved>(viewOf(change.after.lasting, namespace), {
       kind: 'open',
       meaning: `removed ${printOwner(workload)}`,
       extent: connections,
       title: `the change removes ${printOwner(workload)}, and keeps its rules`,
       situation: { kind: 'workload-removed', workload: name, connections, candidates, ...(oldLabels && { oldLabels }) },
     })
-    return items.map((item) => ({ ...item, namespace }))
   })
 }
 
