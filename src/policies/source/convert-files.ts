@@ -2,9 +2,15 @@
 
 import { badRequest } from '#diagnosis/context/query-error'
 import { refOf } from '#objects/model/meta'
+import type { EditablePolicy } from '#policies/access/access-of'
 import { isOfPortolan } from '#policies/access/access-of'
+import { namespacesOfRow } from '#policies/check/reject-broken-files'
+import { sourceComment } from '#policies/print/rule-comments'
+import { documentOf, generatedPoliciesOf } from '#policies/reconcile/generated-policies'
 import { isUnlocked } from '#policies/reconcile/own-policies'
+import type { PolicyFolder } from '#policies/reconcile/target'
 import { folderOf, policiesOfFolder } from '#policies/reconcile/target'
+import type { StoredRow } from '#policies/store/access-file'
 import { accessFormat } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
 import { parseAccessOf } from '#policies/store/decision-store'
@@ -25,9 +31,16 @@ export function olderNamespacesAmong(workspace: Workspace, namespaces: Iterable<
     const folder = folderOf(workspace, namespace)
     // An overlay can deploy the policies of a base, which has their lines.
     const own = policiesOfFolder(folder).filter(({ meta }) => isOfPortolan(meta) && isUnlocked(folder, refOf(meta)))
-    if (own.length > 0) rejectLostFile(file, namespace)
+    if (own.length > 0 && (file.access === undefined || hadLines(folder, file))) rejectLostFile(file, namespace)
     return own.length > 0
   })
+}
+
+/** False for a namespace of 0.10.0 or earlier that shares its directory with one which has been converted. */
+function hadLines(folder: PolicyFolder, file: StoredFile): boolean {
+  const isOwnRow = (stored: StoredRow): boolean => namespacesOfRow(stored).every((name) => name === folder.namespace)
+  const isCompiled = (policy: EditablePolicy): boolean => documentOf(folder, policy).includes(sourceComment)
+  return parseAccessOf(file).rows.some(isOwnRow) || generatedPoliciesOf(folder).some(isCompiled)
 }
 
 /** Without its lines, every rule would look like one that a person has added. */
