@@ -14,8 +14,6 @@ export type CoverageGap = {
   readonly isUnansweredUdp?: true
   /** Set if the gap concerns every pod of this node. */
   readonly node?: string
-  /** The key in the recorder's configuration that causes the gap. */
-  readonly setting?: string
 }
 
 /** `lostMicros` is the workload's time that a closed gap stands for, if that differs from its length. */

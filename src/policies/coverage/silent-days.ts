@@ -2,7 +2,7 @@
 
 import { parseInstant, printDay } from '#flows/instant'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { dayMicros } from '#policies/record/traffic'
+import { dayMicros, dayNumberOf } from '#policies/record/traffic'
 import type { CoverageGap } from './coverage-gap'
 
 /** Days are counted from 1970. `first` and `last` leave out jobs, whose runs a record keeps for longer than other flows. */
@@ -20,7 +20,7 @@ export function createFlowDays(): FlowDays {
 
 /** A row that does not list its days can have had traffic on each of them. */
 export function addFlowDays(all: FlowDays, { firstSeen, lastSeen, days, pod, peer }: ObservedFlow): void {
-  const [first, last] = [Math.floor(firstSeen / dayMicros), Math.floor(lastSeen / dayMicros)]
+  const [first, last] = [dayNumberOf(firstSeen), dayNumberOf(lastSeen)]
   const addSpan = (from: number, to: number): void => {
     if ((all.spans.get(from) ?? -1) < to) all.spans.set(from, to)
   }

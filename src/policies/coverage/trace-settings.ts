@@ -12,10 +12,8 @@ import { type CoverageGap, standingGap } from './coverage-gap'
 export const gapsOfTraceSettings = memoize(({ configMaps }: Cluster): readonly CoverageGap[] => {
   const data = [...configMaps.values()].find(({ meta }) => meta.name === 'cilium-config')?.data ?? {}
   const types = (data['hubble-monitor-events'] ?? '').split(/[\s,]+/).filter((type) => type !== '')
-  const gapOf = (setting: string, problem: string): CoverageGap => ({
-    ...standingGap(`${setting} in cilium-config ${problem}, so Hubble misses the connections that no policy restricts`),
-    setting,
-  })
+  const gapOf = (setting: string, problem: string): CoverageGap =>
+    standingGap(`${setting} in cilium-config ${problem}, so Hubble misses the connections that no policy restricts`)
   return [
     ...(parseBooleanSetting(data['bpf-events-trace-enabled']) === false
       ? [gapOf('bpf-events-trace-enabled', 'is false')]

@@ -7,7 +7,7 @@ import type { LocalEndpoint } from '#flows/intern-endpoints'
 import type { FlowCollector } from '#policies/record/gather-flows'
 import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
-import { dayMicros } from '#policies/record/traffic'
+import { dayNumberOf } from '#policies/record/traffic'
 import { countUse } from './count-use'
 import type { ClusterNeeds, Need } from './need'
 
@@ -33,7 +33,7 @@ export function findPodStarts(inventory: PodInventory, collector: FlowCollector)
     if (firstFlow === undefined) return []
     const startedAt = pod?.startedAt ?? Number.POSITIVE_INFINITY
     if (startedAt <= firstFlow) return startedAt > startOfRecord(collector) ? [startedAt] : []
-    return dayOf(firstFlow) > dayOf(startOfRecord(collector)) ? [firstFlow] : []
+    return dayNumberOf(firstFlow) > dayNumberOf(startOfRecord(collector)) ? [firstFlow] : []
   }
   return memoize((owner: PodOwner) => (podsByOwner(collector).get(owner) ?? []).flatMap(startsOf))
 }
@@ -57,16 +57,15 @@ export function mayBeOpenSinceStart(known: KnownStarts, need: Need): boolean {
 function countStartDaysWith({ podStartsOf }: KnownStarts, { source: { owner }, facts }: Need): number {
   if (owner === undefined || owner.isScheduled || owner.hasRuns || owner.kind === 'Pod') return 0
   const starts = podStartsOf(owner)
-  const startDays = new Set(starts.map(dayOf))
+  const startDays = new Set(starts.map(dayNumberOf))
   const worked = facts.filter(({ isAllowed }) => isAllowed)
   const use = starts.length === 0 ? undefined : countUse([{ facts: worked }])
   if (use === undefined) return 0
-  const hasCall = (start: Instant): boolean => use.days.has(dayOf(start)) || use.days.has(dayOf(start + startMicros))
+  const hasCall = (start: Instant): boolean =>
+    use.days.has(dayNumberOf(start)) || use.days.has(dayNumberOf(start + startMicros))
   const followsStart = (time: Instant): boolean => starts.some((start) => Math.abs(time - start) <= startMicros)
   // A client connects again when its server restarts. A connection that stays open can count on each of its days.
   const isSeldom = use.days.size <= 2 * startDays.size || use.count <= 2 * starts.length
   const isTimely = worked.some(({ firstSeen, lastSeen }) => followsStart(firstSeen) || followsStart(lastSeen))
   return isSeldom && isTimely && starts.every(hasCall) ? startDays.size : 0
 }
-
-const dayOf = (time: Instant): number => Math.floor(time / dayMicros)

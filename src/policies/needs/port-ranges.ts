@@ -10,7 +10,7 @@ import { kernelPorts, serverAddressOf } from '#policies/record/gather-flows'
 import { isCreatedAnew } from '#policies/record/label-meanings'
 import { groupOf, type PodGroup, printGroup, statedGroupOf } from '#policies/record/pod-groups'
 import type { PodInventory } from '#policies/record/select-pods'
-import { dayMicros } from '#policies/record/traffic'
+import { dayNumberOf } from '#policies/record/traffic'
 import { minPublicClients } from '#policies/rules/public-clients'
 import { publicClients } from '#policies/store/end-titles'
 import { everyPublicClient } from './address-ranges'
@@ -208,7 +208,7 @@ function risingOffer(needs: readonly NeedDraft[]): PortRangeOffer | undefined {
   const runs: { port: number; firstDay: number }[][] = []
   for (const [port, facts] of byPort) {
     if (port - (runs.at(-1)?.at(-1)?.port ?? 0) > maxStep) runs.push([])
-    runs.at(-1)?.push({ port, firstDay: Math.floor(periodOf(facts).from / dayMicros) })
+    runs.at(-1)?.push({ port, firstDay: dayNumberOf(periodOf(facts).from) })
   }
   const rising = runs.find((run) => {
     const days = run.map(({ firstDay }) => firstDay)

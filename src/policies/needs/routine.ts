@@ -4,7 +4,7 @@ import { memoize } from '#base/memoize'
 import type { Period } from '#flows/directory'
 import { commonLabels } from '#policies/record/compare-labels'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { dayMicros } from '#policies/record/traffic'
+import { dayMicros, dayNumberOf } from '#policies/record/traffic'
 import { countUse, longestPause, mostlyFails, type UseCounts } from './count-use'
 import { type ClusterNeeds, type End, hasWorked, isDeclared, type Need, ownersOf } from './need'
 import { activityOf } from './owner-activity'
@@ -20,18 +20,15 @@ export type Routine = {
   readonly namespaces: ReadonlySet<string>
 }
 
-/** Why a need is not usual. `days` is the number of days on which it had traffic. */
+/** Why a need is not usual. */
 export type Irregularity =
-  | { readonly code: 'only-declared' }
-  | { readonly code: 'failing'; readonly attempts: number; readonly failed: number }
-  | { readonly code: 'short-record' }
+  | { readonly code: 'only-declared' | 'failing' | 'short-record' | 'one-day' | 'new' | 'rare' | 'stopped' }
   /** Only the need `from` was recorded, and one of its ends has been replaced. */
   | { readonly code: 'inherited'; readonly from: Need }
-  | { readonly code: 'one-day' | 'new' | 'rare' | 'stopped'; readonly days: number }
   /** It is new or rare, and the record explains that: it began with one of its ends, or it is between replicas. */
-  | { readonly code: 'new-client' | 'new-server' | 'replicas'; readonly days: number }
+  | { readonly code: 'new-client' | 'new-server' | 'replicas' }
   /** It is new or rare, or has stopped: pods make it only when they start, or the API server seems to have moved. */
-  | { readonly code: 'each-start' | 'api-server-moved'; readonly days: number }
+  | { readonly code: 'each-start' | 'api-server-moved' }
 
 /** True for a connection that is new, rare or failing, and that the record does not explain. */
 export function lacksExplanation(irregularity: Irregularity | undefined): boolean {
@@ -72,8 +69,7 @@ export function findIrregularity(
   if (need.bundle?.isStandard) return undefined
   if (use === undefined || period === undefined) return { code: 'only-declared' }
   if (need.inheritedFrom !== undefined) return { code: 'inherited', from: need.inheritedFrom }
-  if (mostlyFails([need])) return { code: 'failing', attempts: use.count, failed: use.failed }
-  const days = use.days.size
+  if (mostlyFails([need])) return { code: 'failing' }
   const window = Math.min(period.until - period.from, recentDays * dayMicros)
   // A silence before its first day that is longer than any later one is no part of its routine.
   const isRecent =
@@ -87,8 +83,8 @@ export function findIrregularity(
   const code = codeOfHistory(routine, need, use, isRecent)
   const explanation = code && explanationOf(routine, need, use)
   const isTakenOver = !isRecent && explanation !== undefined && continuesEarlierCall(routine, need)
-  if (code !== undefined && !isTakenOver) return { code: explanation ?? occasionOf(routine, need) ?? code, days }
-  return use.lastSeen < period.until - window / 2 ? { code: occasionOf(routine, need) ?? 'stopped', days } : undefined
+  if (code !== undefined && !isTakenOver) return { code: explanation ?? occasionOf(routine, need) ?? code }
+  return use.lastSeen < period.until - window / 2 ? { code: occasionOf(routine, need) ?? 'stopped' } : undefined
 }
 
 /** Returns the event that explains when a call began or ended. A start explains no call that leaves the cluster. */
@@ -109,7 +105,7 @@ function codeOfHistory(
   if (isRecent || countDaysBefore(recordedDaysOf(routine.clusterNeeds), use) >= minDays) return 'new'
   const recorded = recordedDaysOf(routine.clusterNeeds)
   const occasions = [...daysOfClient(routine, need)].filter(
-    (day) => recorded.has(day) && day <= dayOf(use.lastSeen),
+    (day) => recorded.has(day) && day <= dayNumberOf(use.lastSeen),
   ).length
   return days < minDays || (days - 1) * maxDaysPerCall < occasions ? 'rare' : undefined
 }
@@ -157,7 +153,7 @@ function isInEachRun(routine: Routine, owner: PodOwner, use: UseCounts): boolean
   if (runs === undefined) return false
   // A job elsewhere has runs that this namespace does not see, and a job that ran once shows no routine.
   const least = owner.kind === 'CronJob' && owner.namespace === routine.namespace ? 1 : 2
-  const isFromFirstRuns = dayOf(use.firstSeen) - dayOf(runs.firstSeen) < minDays
+  const isFromFirstRuns = dayNumberOf(use.firstSeen) - dayNumberOf(runs.firstSeen) < minDays
   return isFromFirstRuns && use.days.size >= Math.max(least, runs.days.size * 0.8)
 }
 
@@ -195,8 +191,6 @@ const recordedDaysOf = memoize(({ all }: ClusterNeeds): ReadonlySet<number> => {
   return new Set([...counts.keys()].filter((day) => isBusy(day) && (isBusy(day - 1) || isBusy(day + 1))))
 })
 
-const dayOf = (time: number): number => Math.floor(time / dayMicros)
-
 function countDaysBefore(days: ReadonlySet<number>, { firstSeen }: UseCounts): number {
-  return [...days].filter((day) => day < dayOf(firstSeen)).length
+  return [...days].filter((day) => day < dayNumberOf(firstSeen)).length
 }

@@ -6,6 +6,7 @@ import { memoize } from '#base/memoize'
 import type { KnownPod, KnownService } from '#flows/directory'
 import { backendPortNumbers, backendsOf } from '#flows/service-backends'
 import { labelsMatchSelector } from '#objects/model/meta'
+import { liveServicesOf } from '#policies/needs/service-needs'
 import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
 import type { ServedPort } from '#policies/store/lines/served-ports'
@@ -13,11 +14,11 @@ import type { ServedPort } from '#policies/store/lines/served-ports'
 /** Returns the ports that its pods declare, and those to which its Services lead. */
 export function servedPortsOf(inventory: PodInventory, owner: PodOwner): readonly ServedPort[] {
   const pods = podsByOwner(inventory)(owner.namespace).get(owner) ?? []
-  const services = servicesByNamespace(inventory.index).get(owner.namespace) ?? []
+  const services = liveServicesOf(inventory.index, owner.namespace)
   return pods.flatMap((pod) => [
     ...(pod.ports ?? []).map(({ protocol, port }) => ({ protocol, called: port, port })),
     ...services
-      .filter((service) => hasSelector(service) && labelsMatchSelector(service.selector ?? {}, pod.labels))
+      .filter((service) => labelsMatchSelector(service.selector ?? {}, pod.labels))
       .flatMap((service) => portsAtPod(service, pod)),
   ])
 }
@@ -25,13 +26,6 @@ export function servedPortsOf(inventory: PodInventory, owner: PodOwner): readonl
 const podsByOwner = memoize((inventory: PodInventory) =>
   cacheRecent(1000, (namespace: string) =>
     groupBy(backendsOf(inventory.index, namespace, {}), (pod) => ownerOfPod(inventory, pod)),
-  ),
-)
-
-const servicesByNamespace = memoize(({ services }: PodInventory['index']) =>
-  groupBy(
-    services.filter(({ deletedAt }) => deletedAt === null),
-    ({ namespace }) => namespace,
   ),
 )
 

@@ -18,7 +18,7 @@ import { findRuns } from './find-runs'
 import { type FlowCollector, indexObservedPods, recordedPods } from './gather-flows'
 import { changesWithRelease, releaseKeys } from './label-meanings'
 import type { Grouping } from './pod-groups'
-import { groupPodOwners, type PodOwner, type PodOwners } from './pod-owners'
+import { differingKeys, groupPodOwners, type PodOwner, type PodOwners } from './pod-owners'
 import type { PolicyKind } from './policy-name'
 import { selectorOfLabels } from './required-labels'
 import { jobNameLabel, selectJob } from './select-job'
@@ -43,8 +43,7 @@ export type PodInventory = Grouping & {
   /** Whether the policy engine can select on a label key. */
   readonly isSeen: (key: string) => boolean
   readonly selections: Map<PodOwner, PodSelection | undefined>
-  /** Selects an operator's pods by the fewest labels, and a job without labels by its name. */
-  readonly usesLastingSelectors?: boolean
+
   /** The kinds of workload that the objects list. */
   readonly listedKinds?: ReadonlySet<string>
   /** Set if some pods are in a service mesh, or will be. */
@@ -67,7 +66,7 @@ export function buildPodInventory(collector: FlowCollector, kind: PolicyKind, ci
 
 /** The inventory of the ledger, in which pods and runs that replace each other have one owner. */
 export function buildLastingInventory(collector: FlowCollector, kind: PolicyKind, ciliumLabels?: string): PodInventory {
-  const plain = { ...buildPodInventory(collector, kind, ciliumLabels), usesLastingSelectors: true }
+  const plain = buildPodInventory(collector, kind, ciliumLabels)
   const { isRun } = plain
   const recorded = recordedPods(collector)
   const ownerless = [...plain.index.pods, ...recorded].filter(({ workload }) => (workload?.kind ?? 'Pod') === 'Pod')
@@ -95,13 +94,11 @@ export function selectionOf(inventory: PodInventory, owner: PodOwner): PodSelect
 
 function select(inventory: PodInventory, owner: PodOwner): PodSelection | undefined {
   const own = ownSelector(inventory, owner)
-  const shared = own === undefined ? sharedLabels(inventory, owner) : {}
-  const { usesLastingSelectors } = inventory
-  const required = own ?? selectorOfLabels(usesLastingSelectors ? labelsOfOwner(inventory, owner, shared) : shared)
+  const required = own ?? selectorOfLabels(labelsOfOwner(inventory, owner, sharedLabels(inventory, owner)))
   const { matchLabels, matchExpressions } = required
   const count = Object.keys(matchLabels).length
   const isEmpty = count + matchExpressions.length === 0
-  const job = isEmpty && usesLastingSelectors && inventory.isSeen(jobNameLabel) && selectJob(inventory, owner)
+  const job = isEmpty && inventory.isSeen(jobNameLabel) && selectJob(inventory, owner)
   if (job) return { ...job, owner, fragileKeys: [], isDoubtful: false }
   // Edited flow files can have names and labels that the API server would reject.
   if (isEmpty || !isValidSelector(required) || !isValidNamespace(owner.namespace)) return undefined
@@ -116,7 +113,7 @@ function select(inventory: PodInventory, owner: PodOwner): PodSelection | undefi
       if (!matchesSelector({ matchLabels, matchExpressions: [...selector.matchExpressions, ...exclusions] }, labels))
         continue
       const exclusion = exclusionOf(inventory, owner, other, labels)
-      const namesOneRun = usesLastingSelectors && exclusion !== undefined && excludesOneRun(other, exclusion)
+      const namesOneRun = exclusion !== undefined && excludesOneRun(other, exclusion)
       if (namesOneRun) laterRuns.add(other)
       if (exclusion === undefined || namesOneRun) {
         if (!others.includes(other)) others.push(other)
@@ -129,10 +126,8 @@ function select(inventory: PodInventory, owner: PodOwner): PodSelection | undefi
     selector.matchExpressions.push(...exclusions)
   }
   selector.matchExpressions.sort((a, b) => compareText(`${a.key} ${a.values}`, `${b.key} ${b.values}`))
-  const [first = {}, ...rest] = owner.labelSets.values()
-  const isChanged = (key: string): boolean =>
-    !owner.runKeys.has(key) && rest.some((labels) => (labels[key] ?? first[key]) !== first[key])
-  const hasRevisions = owner.labelSets.size > owner.running.size && Object.keys(first).some(isChanged)
+  const hasRevisions =
+    owner.labelSets.size > owner.running.size && differingKeys(owner).some((key) => !owner.runKeys.has(key))
   return {
     selector,
     owner,
@@ -189,7 +184,7 @@ function exclusionOf(
   const own = [...owner.labelSets.values()]
   const isAbsent = (key: string): boolean => own.every((one) => !Object.hasOwn(one, key))
   const rankOf = ([key, value]: readonly [string, string]): number =>
-    Number(inventory.usesLastingSelectors === true && other.runKeys.has(key) && !isAbsent(key)) * 8 +
+    Number(other.runKeys.has(key) && !isAbsent(key)) * 8 +
     Number(changesWithRelease(other, key, value)) * 4 +
     Number([...other.labelSets.values()].some((one) => one[key] !== value)) * 2 +
     Number(!isAbsent(key)) +

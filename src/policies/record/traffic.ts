@@ -7,6 +7,9 @@ import { addVolumes, hasVolume, type Volume } from './volume'
 
 export const dayMicros = 86_400 * microsPerSecond
 
+/** Returns the UTC day of an instant, counted from 1970. */
+export const dayNumberOf = (time: number): number => Math.floor(time / dayMicros)
+
 export type Traffic = {
   readonly isEgress: boolean
   isAllowed: boolean
@@ -41,7 +44,7 @@ export function trafficOf(flow: ObservedFlow): Traffic {
     hits: 0,
     bytes: 0,
     lastDenied: 0,
-    days: onlyDay(Math.floor(lastSeen / dayMicros)),
+    days: onlyDay(dayNumberOf(lastSeen)),
   }
   addTraffic(traffic, flow)
   return traffic
@@ -63,8 +66,8 @@ export function addTraffic(traffic: Traffic, flow: ObservedFlow): void {
     traffic.volumes ??= []
     addVolumes(traffic.volumes, flow)
   }
-  const first = Math.floor(firstSeen / dayMicros)
-  const last = Math.floor(lastSeen / dayMicros)
+  const first = dayNumberOf(firstSeen)
+  const last = dayNumberOf(lastSeen)
   addDay(traffic, last)
   if (first === last) return
   addDay(traffic, first)

@@ -196,7 +196,7 @@ function traitsOf(assessed: Assessed, group: Grouped): Traits {
   const found = judged.flatMap((need) => irregularityOf(assessed, need, factsOfUnit(need)) ?? [])
   // A poisoned release calls at each start too, so a start explains no call that began with a scan.
   const irregularities = found.map((one) =>
-    beganWithScan && one.code === 'each-start' ? ({ code: 'new', days: one.days } as const) : one,
+    beganWithScan && one.code === 'each-start' ? ({ code: 'new' } as const) : one,
   )
   const isOfBadStart = irregularities.some((one, at) => one !== found[at])
   return {
