@@ -89,6 +89,7 @@ function rejectUnchosenRules(
     throw badRequest(
       `no file was changed, because the edit would also ${unchosen.isOpened ? 'open' : 'close'} ${printAccess(unchosen)} in ${printRef(unchosen.policy)}; edit the policy by hand`,
     )
+  if (!lines.notes.some(({ verb }) => verb === 'deny')) return
   const admitted = findAdmittedDenial(
     { policies: old, lines: joinLines([convertedNamespaceOf(before, namespace).lines]) },
     { policies: next, lines: joinLines([lines]) },
