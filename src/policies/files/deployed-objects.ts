@@ -94,17 +94,10 @@ export function joinDeployed(byNamespace: ReadonlyMap<string, Deployed | undefin
         }
       return [...found.values()]
     }
+    const itself = (entry: Named): Named => entry
     return {
-      ...listedWorkloads(
-        join(
-          (version) => version.workloads,
-          (workload) => workload,
-        ),
-      ),
-      services: join(
-        (version) => version.services,
-        (service) => service,
-      ),
+      ...listedWorkloads(join((version) => version.workloads, itself)),
+      services: join((version) => version.services, itself),
       objects: join(
         (version) => version.objects,
         ({ kind, value }) => ({ ...recordOf(value.metadata), kind }),

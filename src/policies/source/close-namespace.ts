@@ -17,6 +17,7 @@ import type { LinesSetting } from './lines-setting'
 import { knownClusterOf, verdictOf } from './lines-setting'
 import { compiledWorkspaceOf } from './reject-uncompiled'
 import { changedLinesOf, setLines } from './set-lines'
+import { withAddedLines } from './workload-rows'
 
 /** The workspace must have these namespaces. */
 export function closeNamespaces(given: Workspace, namespaces: readonly string[], setting: LinesSetting): LinesOutcome {
@@ -54,9 +55,8 @@ export function closeNamespaces(given: Workspace, namespaces: readonly string[],
 function withNamespaceLine(workspace: Workspace, namespace: string): Workspace {
   const file = fileOfNewNamespace(workspace, namespace)
   if (file === undefined) return workspace
-  const newline = file.access?.includes('\r\n') ? '\r\n' : '\n'
-  const access = [file.access ?? `format ${accessFormat}`, `namespace ${namespace}`, ''].join(newline)
-  return withStoredFiles(workspace, [{ ...file, access }])
+  const access = file.access ?? `format ${accessFormat}`
+  return withStoredFiles(workspace, [withAddedLines({ ...file, access }, [`namespace ${namespace}`])])
 }
 
 /** If one file in the directory has the other namespaces, it gets this one too. */

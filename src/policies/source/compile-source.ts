@@ -8,7 +8,6 @@ import { directions } from '#policies/access/access'
 import type { ComparedNamespace } from '#policies/check/compare-source'
 import { compareNamespace, compareSource, describeDifferences } from '#policies/check/compare-source'
 import { placeOfRule } from '#policies/check/find-leaks'
-import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
 import type { Pattern } from '#policies/patterns/pattern'
 import { firstWave, replaceWave, waveOf } from '#policies/print/sync-wave'
 import type { LineComparison } from '#policies/reconcile/compare-lines'
@@ -38,7 +37,7 @@ import {
   rejectOpenedDenials,
 } from './check-new-lines'
 import { completePlatforms, warningsOfPlatforms } from './complete-platform'
-import { convertNamespaces, olderNamespacesAmong, rejectEarlierEdits } from './convert-files'
+import { convertAllNamespaces } from './convert-files'
 import { defineWords } from './define-words'
 import type { LinesOutcome, LineWarning } from './lines-report'
 import { emptyReport, reportOf, warningsOfWrite } from './lines-report'
@@ -59,10 +58,7 @@ export function compileSource(
   { storesRemovals = true, hasOnlyCopies = false } = {},
 ): LinesOutcome {
   const completed = completePlatforms(given, setting)
-  rejectBrokenFiles(completed, [...completed.keys()])
-  const older = olderNamespacesAmong(completed, completed.keys())
-  rejectEarlierEdits(completed, older, setting)
-  const resolved = resolveTypedLines(convertNamespaces(completed, older, setting), setting)
+  const resolved = resolveTypedLines(convertAllNamespaces(completed, setting), setting)
   const defined = defineWords(resolved.workspace, ({ place }) => place, setting)
   const { compared, patterns } = withPlatformRules(defined, compareSource(defined, setting.today), setting)
   for (const one of compared) rejectReopened(one)

@@ -11,6 +11,7 @@ import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { knownClusterOf } from './lines-setting'
+import { withAddedLines } from './workload-rows'
 
 /** Takes it from another access file, or else from the cluster or the manifests. Without any, the file stays, and the check refuses it. */
 export function completePlatforms(workspace: Workspace, setting: LinesSetting): Workspace {
@@ -44,6 +45,5 @@ function withPlatform(file: StoredFile, known: PlatformLine): StoredFile {
   const text = file.access ?? ''
   const line = printPlatformLine(hasPlatform ? { ...context.platform, dns: known.dns } : known)
   if (hasPlatform) return { ...file, access: text.replace(/^[ \t]*platform\b[^#\r\n]*(?<! )/im, () => line) }
-  const newline = text.includes('\r\n') ? '\r\n' : '\n'
-  return { ...file, access: `${text.trimEnd()}${newline}${line}${newline}` }
+  return withAddedLines({ ...file, access: text.trimEnd() }, [line])
 }

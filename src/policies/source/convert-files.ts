@@ -4,7 +4,7 @@ import { badRequest } from '#diagnosis/context/query-error'
 import { refOf } from '#objects/model/meta'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { isOfPortolan } from '#policies/access/access-of'
-import { namespacesOfRow } from '#policies/check/reject-broken-files'
+import { namespacesOfRow, rejectBrokenFiles } from '#policies/check/reject-broken-files'
 import { sourceComment } from '#policies/print/rule-comments'
 import { documentOf, generatedPoliciesOf } from '#policies/reconcile/generated-policies'
 import { isUnlocked } from '#policies/reconcile/own-policies'
@@ -62,11 +62,14 @@ export function convertNamespaces(
   return namespaces.length === 0 ? workspace : knownClusterOf(setting, workspace).convert(namespaces)
 }
 
-/** Throws unless the lines and the rules of these namespaces agree, because no earlier format says which of them a person has edited. */
-export function rejectEarlierEdits(workspace: Workspace, namespaces: readonly string[], setting: LinesSetting): void {
-  if (namespaces.length === 0) return
+/** Throws for a broken file. It also throws if lines and rules disagree, because no earlier format says which of them a person has edited. */
+export function convertAllNamespaces(workspace: Workspace, setting: LinesSetting): Workspace {
+  rejectBrokenFiles(workspace, [...workspace.keys()])
+  const namespaces = olderNamespacesAmong(workspace, workspace.keys())
+  if (namespaces.length === 0) return workspace
   const cluster = knownClusterOf(setting, workspace)
-  const table = workloadsOfStore(storeOf(convertNamespaces(workspace, namespaces, setting)))
+  const converted = cluster.convert(namespaces)
+  const table = workloadsOfStore(storeOf(converted))
   const differences = namespaces.flatMap((namespace) => {
     const { permits, disabled = [] } = cluster.adoptedLinesOf(namespace)
     const describe =
@@ -84,11 +87,7 @@ export function rejectEarlierEdits(workspace: Workspace, namespaces: readonly st
         .map(describe('has a rule, and no line')),
     ]
   })
-  if (differences.length > 0)
-    throw badRequest(
-      [
-        'no file was changed, because these files have an earlier format, and their lines and rules disagree:',
-        ...new Set(differences),
-      ].join('\n'),
-    )
+  if (differences.length === 0) return converted
+  const problem = 'no file was changed, because these files have an earlier format, and their lines and rules disagree:'
+  throw badRequest([problem, ...new Set(differences)].join('\n'))
 }

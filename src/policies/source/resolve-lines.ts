@@ -8,13 +8,13 @@ import type { Pattern } from '#policies/patterns/pattern'
 import { printPattern } from '#policies/patterns/pattern'
 import type { StoredRow } from '#policies/store/access-file'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
-import { rowsOf } from '#policies/store/decisions-text'
-import { isStatedRow, patternsOfRow, printRow, rowOfPattern } from '#policies/store/lines/row'
+import { isStatedRow, patternsOfRow, type Row, rowOfPattern } from '#policies/store/lines/row'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { ObjectsNeeded } from './lines-setting'
+import { withReplacedRows } from './workload-rows'
 
 /** It throws a `QueryError` if no pattern has what the user means. */
 export function resolveArguments(workspace: Workspace, typed: Pattern, setting: LinesSetting): Pattern {
@@ -32,25 +32,19 @@ export function resolveTypedLines(
 ): { readonly workspace: Workspace; readonly warnings: readonly LineWarning[] } {
   const files = checkedFilesOf(workspace, setting)
   const warnings: LineWarning[] = []
-  const rewrite = ({ row, place, remark }: StoredRow): readonly [number, readonly string[]][] => {
+  const rewrite = (stored: StoredRow): readonly [StoredRow, readonly Row[]][] => {
+    const { row, place } = stored
     const isTyped = row.verb === 'deny' ? !row.fields.has('date') && !row.fields.has('id') : isStatedRow(row)
     const typed = isTyped ? patternsOfRow(row) : []
     if (typed.length !== row.clients.length * row.servers.length) return []
     const pairs = typed.map((pattern) => [pattern, resolvePattern(files, pattern, place)] as const)
-    const changed = pairs.filter(([pattern, meant]) => pattern !== meant)
-    if (changed.length === 0) return []
-    warnings.push(...changed.flatMap(([pattern, meant]) => resolutionOf(pattern, meant)))
-    const texts = pairs.map(([, meant]) => `${printRow(rowOfPattern(row.verb, meant, row.fields))} ${remark}`.trim())
-    return [[Number(place.slice(place.lastIndexOf(':') + 1)), texts]]
+    const changed = pairs.flatMap(([pattern, meant]) => resolutionOf(pattern, meant))
+    warnings.push(...changed)
+    return changed.length === 0 ? [] : [[stored, pairs.map(([, meant]) => rowOfPattern(row.verb, meant, row.fields))]]
   }
   const edited = ownFilesOf(storeOf(workspace)).flatMap((file) => {
     const replaced = new Map(parseAccessOf(file).rows.flatMap(rewrite))
-    if (replaced.size === 0) return []
-    const newline = file.access?.includes('\r\n') ? '\r\n' : '\n'
-    const rows = rowsOf(file.access ?? '').flatMap(
-      (row, at) => replaced.get(at + 1)?.map((one) => one + newline) ?? row,
-    )
-    return { ...file, access: rows.join('') }
+    return replaced.size === 0 ? [] : withReplacedRows(file, replaced)
   })
   return { workspace: withStoredFiles(workspace, edited), warnings }
 }

@@ -31,6 +31,7 @@ import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LinesSetting } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
 import { filesOfNamespaces, withRow, writeOfChange } from './type-row'
+import { withAddedLines } from './workload-rows'
 import { convertedNamespaceOf, writeLines } from './write-lines'
 
 /** With the verb `none`, it stores no denial, and no choice in bulk takes the removed connections again. */
@@ -147,22 +148,12 @@ function withoutDeniedPorts(workspace: Workspace, namespaces: readonly string[],
         )
         if (!isNarrowed || !hasOwnRules || !isWithinByNames(context, { ...pattern, ports: denied.ports }, denied))
           return []
-        return {
-          id,
-          text: printRow(rowOfPattern('allow', { ...pattern, ports: { protocol, ranges: left } }, row.fields)),
-        }
+        return { id, row: rowOfPattern('allow', { ...pattern, ports: { protocol, ranges: left } }, row.fields) }
       }),
     )
     if (narrowed.length === 0) return []
-    const text = removeStatedLines(
-      file.access ?? '',
-      access,
-      narrowed.map(({ id }) => id),
-    )
-    return {
-      ...file,
-      access: [text, ...narrowed.map((one) => one.text), ''].join(text.includes('\r\n') ? '\r\n' : '\n'),
-    }
+    const [ids, added] = [narrowed.map(({ id }) => id), narrowed.map(({ row }) => printRow(row))]
+    return withAddedLines({ ...file, access: removeStatedLines(file.access ?? '', access, ids) }, added)
   })
   return withStoredFiles(workspace, files)
 }
