@@ -1,7 +1,7 @@
 /** Computes the rules of one namespace from its stored lines. It reads no flow, pod or file. */
 
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
+import { memoize, once } from '#base/memoize'
 import { subtractPrefixes } from '#base/subtract-prefixes'
 import { peerSideOf } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
@@ -18,7 +18,7 @@ export type Compilation = {
   /** The rules to write, by `keyOfPlaced`. */
   readonly rules: ReadonlyMap<string, CompiledRule>
   /** The rules that other ones contain. The files of an earlier release can have them. */
-  readonly covered: ReadonlyMap<string, CompiledRule>
+  readonly covered: () => ReadonlyMap<string, CompiledRule>
   /** The rules that a denial has cut or taken away, as they would be without it. */
   readonly denied: ReadonlyMap<string, CompiledRule>
   /** The denials that keep something out of an equal or a wider rule. */
@@ -50,7 +50,8 @@ function compileLines({ permits, notes }: NamespaceLines, platform: CompilePlatf
   const rules = indexRules([...needed, ...(hasBaseline ? [] : copies.filter(isWithoutProxy(needed)))], platform)
   const without = (all: readonly CompiledRule[]): ReadonlyMap<string, CompiledRule> =>
     new Map([...indexRules(all, platform)].filter(([key]) => !rules.has(key)))
-  return { rules, covered: without([...kept, ...copiesOfDnsRule(kept)]), denied: without(cut), effective }
+  const covered = once(() => without([...kept, ...copiesOfDnsRule(kept)]))
+  return { rules, covered, denied: without(cut), effective }
 }
 
 function indexRules(rules: readonly CompiledRule[], platform: CompilePlatform): ReadonlyMap<string, CompiledRule> {
@@ -90,5 +91,5 @@ export function compiledRuleOf(
   written: PlacedAccess,
 ): CompiledRule | undefined {
   const key = keyOfPlaced(written)
-  return rules.get(key) ?? covered.get(key) ?? denied.get(key)
+  return rules.get(key) ?? covered().get(key) ?? denied.get(key)
 }

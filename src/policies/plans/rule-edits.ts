@@ -54,7 +54,7 @@ function editsOfPermit(view: Assessed, permit: Permit, removed: ReadonlySet<stri
 
 const rulesByPermit = memoize(({ rules, covered }: Compilation): ReadonlyMap<string, readonly CompiledRule[]> => {
   const found = new Map<string, CompiledRule[]>()
-  for (const rule of [...rules.values(), ...covered.values()])
+  for (const rule of [...rules.values(), ...covered().values()])
     for (const permit of rule.permits) addToGroup(found, keyOfPermit(permit), rule)
   return found
 })

@@ -125,7 +125,7 @@ function deleteIfNeedless(target: ReconcileTarget, policy: EditablePolicy, after
   const place = findPolicyPlace(target.files, target.parsed, ref)
   const [text, other] = (place && edits.get(place.file)) ?? []
   if (place === undefined || text === undefined || other !== undefined) return
-  const losesAccess = rulesOfPolicy(policy).some((rule) => !after.covered.has(keyOfPlaced(rule)))
+  const losesAccess = rulesOfPolicy(policy).some((rule) => !after.covered().has(keyOfPlaced(rule)))
   const isNeedless = target.surroundings.mayDelete({ policy, losesAccess, hasNotes: hasNotes(text) })
   if (isNeedless && unlist(target, place.file, edits)) edits.set(place.file, [deletedFile])
 }

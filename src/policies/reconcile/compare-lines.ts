@@ -53,7 +53,7 @@ export function compareRules(target: ReconcileTarget, lines: NamespaceLines): Om
     present.has(key) || rule.home.kind === 'host' ? [] : rule,
   )
   const others = beyond(
-    own.filter((rule) => !compiled.rules.has(keyOfPlaced(rule)) && !compiled.covered.has(keyOfPlaced(rule))),
+    own.filter((rule) => !compiled.rules.has(keyOfPlaced(rule)) && !compiled.covered().has(keyOfPlaced(rule))),
     allowedBy(lines.notes.filter(({ by }) => by === 'accepted')),
   )
   const stale = findStale(target, lines, compiled, others)

@@ -38,7 +38,7 @@ export function rewriteNamespace(target: ReconcileTarget, change: LinesChange, e
     return (
       (stale.has(rule) || compiledRuleOf(before, rule) !== undefined) &&
       !after.rules.has(key) &&
-      !after.covered.has(key)
+      !after.covered().has(key)
     )
   }
   const ended = writtenRulesOf(target).flatMap((rule) =>
