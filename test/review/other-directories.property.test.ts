@@ -1,11 +1,13 @@
 /**
  * `policy allow`, `block` and `remove` expand only the plain lines of their ends, and parse only the policies that they judge.
  * They must do the same as in a copy whose other lines are not plain, with and without manifests beside the policies.
+ * The review of all namespaces must write the same rules for the same pattern, and give a recorded call the same verdict.
  * An independent evaluator must confirm each success, and compiling the whole directory anew must change no further file.
  */
 import {
   appendFileSync,
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -15,7 +17,11 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
+import { loadAll } from 'js-yaml'
 import { afterAll, expect, test } from 'vitest'
+import { recordOf } from '#base/json'
+import type { CapturedOutput } from '#cli/capture'
+import type { ClusterOutput } from '#query/review/printed-result'
 import { fuzzFactor, type Random, randomOf, seedOfRun } from '../random/random'
 import { allows, type Pod, parsePolicies } from '../support/plain-network-policy'
 import { runWords } from '../support/run-words'
@@ -24,18 +30,21 @@ const top = mkdtempSync(join(tmpdir(), 'portolan-other-directories-'))
 afterAll(() => rmSync(top, { recursive: true }))
 
 const [compiled, directory] = [join(top, 'compiled'), join(top, 'policies')]
+const [manifests, flows] = [join(top, 'apps'), join(top, 'flows.jsonl')]
 const namespaces = ['far', 'lab', 'pay', 'shop'] as const
 const apps = ['api', 'web'] as const
 const ports = [8080, 9090] as const
 
+type Files = ReadonlyMap<string, string>
 type Call = { readonly client: Pod; readonly server: Pod; readonly port: number }
 
+function podOf(namespace: string, name: string): Pod {
+  const namespaceLabels = { 'kubernetes.io/metadata.name': namespace }
+  return { namespace, kind: 'Deployment', name, labels: { app: name }, port: 0, namespaceLabels }
+}
+
 function randomCall(random: Random): Call {
-  const randomPod = (): Pod => {
-    const [namespace, name] = [random.pick(namespaces), random.pick(apps)]
-    const namespaceLabels = { 'kubernetes.io/metadata.name': namespace }
-    return { namespace, kind: 'Deployment', name, labels: { app: name }, port: 0, namespaceLabels }
-  }
+  const randomPod = (): Pod => podOf(random.pick(namespaces), random.pick(apps))
   const [client, server] = [randomPod(), randomPod()]
   return nameOf(client) === nameOf(server) ? randomCall(random) : { client, server, port: random.pick(ports) }
 }
@@ -72,14 +81,14 @@ async function writeDirectory(random: Random): Promise<readonly Call[]> {
   }
   if (random.chance(0.3))
     for (const name of namespaces) append(`${name}/portolan-access.txt`, 'allow lab/web -> *:9100')
-  if (random.chance(0.5)) addManifests()
+  if (random.chance(0.5)) cpSync(manifests, join(compiled, 'apps'), { recursive: true })
   await runWords(['policy', 'compile', compiled])
   addStrayFiles(random)
   return calls
 }
 
 /** Each workload declares a call to the next namespace, which only the needs of the whole cluster have. */
-function addManifests(): void {
+function writeManifests(): void {
   for (const [at, namespace] of namespaces.entries())
     for (const name of apps) {
       const [metadata, labels] = [{ namespace, name }, { app: name }]
@@ -88,7 +97,7 @@ function addManifests(): void {
       const spec = { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } }
       const served = { selector: labels, ports: ports.map((port) => ({ name: `http-${port}`, port })) }
       append(
-        `apps/${namespace}/${name}.yaml`,
+        relative(compiled, join(manifests, namespace, `${name}.yaml`)),
         JSON.stringify({ apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec }),
         '---',
         JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata, spec: served }),
@@ -121,10 +130,87 @@ async function run(verb: string, call: Call, expandsAll: boolean) {
   for (const path of expandsAll ? others.map((name) => join(directory, name, 'portolan-access.txt')) : [])
     writeFileSync(path, readFileSync(path, 'utf8').replaceAll(/by=(?:bulk|id)/g, '$& answered=whole'))
   const result = await runWords(['policy', verb, ...wordsOf(call), directory])
+  return { ...result, files: readFiles() }
+}
+
+function readFiles(): Files {
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.(?:yaml|txt)$/.test(name))
     .map((name) => [name, readFileSync(join(directory, name), 'utf8').replaceAll(' answered=whole', '')] as const)
-  return { ...result, files: new Map(files) }
+  return new Map(files)
+}
+
+function review(...flags: readonly string[]): Promise<CapturedOutput> {
+  return runWords(['policy', 'review', directory, '-A', ...flags, '-o', 'json'])
+}
+
+/** Returns the files that the review writes for the same pattern, unless it refuses that. It has no `--block`. */
+async function decideInReview(verb: string, call: Call): Promise<Files | undefined> {
+  if (verb === 'block') return undefined
+  rmSync(directory, { recursive: true, force: true })
+  cpSync(compiled, directory, { recursive: true })
+  const objects = existsSync(join(directory, 'apps')) ? [] : ['--from', manifests]
+  const { code } = await review(...objects, `--${verb}`, wordsOf(call).join(' -> '))
+  return code === 2 ? undefined : readFiles()
+}
+
+/** The review leaves out the rule at an end that a handwritten policy admits already. */
+function expectSameRules(ofCommand: Files, ofReview: Files, title: string): void {
+  expect(allowedCallsIn(ofCommand), title).toEqual(allowedCallsIn(ofReview))
+  const hasHandwritten = [...ofCommand.keys()].some((name) => name.includes('open-'))
+  if (!hasHandwritten) expect(specsIn(ofCommand), title).toEqual(specsIn(ofReview))
+}
+
+/** Evaluates every call between two workloads, with an evaluator that shares no code with Portolan. */
+function allowedCallsIn(files: Files): readonly string[] {
+  const policies = parsePolicies(
+    [...files].flatMap(([name, text]) => (name.endsWith('.yaml') && !name.startsWith('apps') ? text : [])),
+  )
+  const pods = namespaces.flatMap((namespace) => apps.map((name) => podOf(namespace, name)))
+  return pods
+    .flatMap((client) => pods.flatMap((server) => ports.map((port) => ({ client, server, port }))))
+    .filter(({ client, server, port }) => allows(policies, client, server, port))
+    .map((call) => wordsOf(call).join(' '))
+}
+
+/** The review also stores dates, the ports of workloads, and a pattern that a line has already. None of that changes a spec. */
+function specsIn(files: Files): ReadonlyMap<string, readonly unknown[]> {
+  const specsOf = (text: string): readonly unknown[] => loadAll(text).map((document) => recordOf(document).spec)
+  return new Map([...files].flatMap(([name, text]) => (name.endsWith('.yaml') ? [[name, specsOf(text)]] : [])))
+}
+
+/** True if the review of the directory, with a record of only this call, finds that the policies deny it. */
+async function isDeniedInReview({ client, server, port }: Call): Promise<boolean> {
+  const endOf = ({ namespace, name, kind, labels }: Pod, address: string, port: number): object => ({
+    kind: 'pod',
+    namespace,
+    name: `${name}-0`,
+    address,
+    workload: { kind, name },
+    labels,
+    port,
+  })
+  const time = new Date().toISOString()
+  const [pod, peer] = [endOf(client, '10.244.0.2', 0), endOf(server, '10.244.0.3', port)]
+  const flow = {
+    firstSeen: time,
+    lastSeen: time,
+    hits: 1,
+    protocol: 'TCP',
+    decision: 'ALLOW',
+    direction: 'EGRESS',
+    pod,
+    peer,
+  }
+  writeFileSync(flows, `${JSON.stringify(flow)}\n`)
+  const { out } = await review('--flows', flows, '--from', manifests)
+  const { namespaces: reviewed, summary }: ClusterOutput = JSON.parse(out)
+  const [source, destination] = [client, server].map(({ namespace, kind, name }) => `${namespace}/${kind}/${name}`)
+  const lacksRule = reviewed
+    .flatMap(({ items }) => items.flatMap(({ kind, connections }) => (kind === 'denied' ? connections : [])))
+    .some((one) => one.source === source && one.destination === destination && one.port === port)
+  const title = `${nameOf(client)} → ${nameOf(server)}:${port}`
+  return lacksRule || summary.denials.some((denial) => denial.title === title && denial.result === 'fails')
 }
 
 async function listOutdatedFiles(root: string): Promise<readonly string[]> {
@@ -134,6 +220,7 @@ async function listOutdatedFiles(root: string): Promise<readonly string[]> {
 
 test('a command on one connection has the files and the verdict of the whole directory', async () => {
   const codes = new Set<number>()
+  writeManifests()
   for (let seed = seedOfRun(); seed < seedOfRun() + 12 * fuzzFactor; seed++) {
     const random = randomOf(seed)
     const calls = await writeDirectory(random)
@@ -142,17 +229,18 @@ test('a command on one connection has the files and the verdict of the whole dir
     for (const verb of ['allow', 'block', 'remove', 'allow', 'block']) {
       const call = (random.chance(0.6) && random.pickFrom(calls)) || randomCall(random)
       const title = `seed ${seed}: ${verb} ${wordsOf(call).join(' ')}`
+      const ofReview = await decideInReview(verb, call)
       const expanded = await run(verb, call, true)
       const result = await run(verb, call, false)
       expect(result, title).toEqual(expanded)
       codes.add(result.code)
+      if (verb === 'allow') expect(result.code === 2, `${title}: ${result.err}`).toBe(ofReview === undefined)
+      if (ofReview !== undefined) expectSameRules(result.files, ofReview, title)
       if (result.code !== 0) continue
       expect(outdated, title).toEqual(expect.arrayContaining([...(await listOutdatedFiles(directory))]))
-      if (verb === 'remove') continue
-      const policies = parsePolicies(
-        [...result.files].flatMap(([name, text]) => (name.endsWith('.yaml') && !name.startsWith('apps') ? text : [])),
-      )
-      expect(allows(policies, call.client, call.server, call.port), title).toBe(verb === 'allow')
+      const isAllowed = allowedCallsIn(result.files).includes(wordsOf(call).join(' '))
+      if (verb !== 'remove') expect(isAllowed, title).toBe(verb === 'allow')
+      expect(await isDeniedInReview(call), title).toBe(!isAllowed)
     }
   }
   expect(codes).toContain(0)

@@ -1,0 +1,24 @@
+/** What a write in an overlay parses of the namespaces that have no end of its connection. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { ofOthers, parsesOfOthers, writeClosedCluster, writes } from '../support/count-parses'
+import { describeLab } from './describe-lab'
+import { useRenderTools } from './repository-fixtures'
+
+const top = mkdtempSync(join(tmpdir(), 'portolan-parsed-'))
+beforeAll(() => writeClosedCluster(top))
+afterAll(() => rmSync(top, { recursive: true }))
+
+const { policies, workloads } = ofOthers
+
+describeLab('a write in an overlay', () => {
+  useRenderTools()
+
+  // Kustomize renders a small overlay whole, so the proof of the edit has each policy again.
+  test.for(writes)('policy %s parses each file and workload once, and each policy once per render', async (words) => {
+    const expected = { files: policies + workloads, policies: 2 * policies, workloads }
+    expect(await parsesOfOthers(top, 'overlay', words)).toEqual(expected)
+  })
+})
