@@ -128,7 +128,7 @@ export function isWithinPattern(inventory: PodInventory, inner: Pattern, outer: 
 function isEndWithin(inventory: PodInventory, inner: PatternEnd, outer: PatternEnd): boolean {
   if (isPods(inner) && isPods(outer)) {
     if (!matchesGlob(outer.namespace, inner.namespace)) return false
-    if (inner.kind === 'labels') return outer.kind === 'labels' && hasRequiredLabels(outer.labels, inner.labels)
+    if (inner.kind === 'labels') return hasAllPodsWith(inventory, outer, inner)
     return ownersOfEnd(inventory, inner).every((owner) => namesOwner(outer, owner))
   }
   if (inner.kind === 'name')
@@ -137,5 +137,18 @@ function isEndWithin(inventory: PodInventory, inner: PatternEnd, outer: PatternE
   if (outer.kind === 'range') return containsPrefix(outer.prefix, inner.prefix)
   return (
     outer.kind === 'internet' && inner.prefix.length > 0 && classifyAddress(printIp(inner.prefix.ip)) === 'internet'
+  )
+}
+
+/** A workload has every pod with its selector, so it can stand for the same pods as some labels. */
+function hasAllPodsWith(
+  inventory: PodInventory,
+  end: PodsEnd,
+  { namespace, labels }: Extract<PodsEnd, { kind: 'labels' }>,
+): boolean {
+  if (end.kind === 'labels') return hasRequiredLabels(end.labels, labels)
+  return selectorsOfEnd(inventory, end).some(
+    ({ selector: { matchLabels, matchExpressions }, ...workload }) =>
+      workload.namespace === namespace && matchExpressions.length === 0 && hasRequiredLabels(matchLabels, labels),
   )
 }
