@@ -9,6 +9,7 @@ import type { Access, AccessEnd } from '#policies/access/access'
 import { accessIn, directions, namespaceOfEnd, publicClientEnds, subjectSideOf } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { allowedBy, deniesSet, isNamedByPerson, namespacesOfLine } from '#policies/access/access-line'
+import type { RuleAccess } from '#policies/access/access-of'
 import { printAccessEnds } from '#policies/access/access-text'
 import { isStrictlyWithin, within } from '#policies/access/beyond'
 import type { Pattern } from '#policies/patterns/pattern'
@@ -171,15 +172,27 @@ function hasOnlyOpenEnds(workspace: Workspace, access: Access | undefined): bool
 }
 
 /** An acceptance holds for the handwritten rules that have got a line with it. An earlier release stored no such line. */
-function isAccepted(workspace: Workspace, { title = '' }: AccessLine, { rules }: Leak): boolean {
+function isAccepted(workspace: Workspace, denial: AccessLine, leak: Leak): boolean {
   const decisions = knownDecisions(workspace)
-  const acceptances = acceptancesOfDenial(decisions, title)
+  const acceptances = acceptancesOfDenial(decisions, denial.title ?? '')
   if (acceptances.length === 0) return false
-  const handwritten = rules.map(({ rule }) => rule).filter(({ isHandwritten }) => isHandwritten)
-  return (
-    acceptances.some(({ date }) => date === undefined) ||
-    within(handwritten, allowedBy(decisions.access.lines)).length === handwritten.length
-  )
+  if (acceptances.some(({ date }) => date === undefined)) return true
+  const handwritten = handwrittenRulesOf(leak)
+  const accepted = within(handwritten, allowedBy(decisions.access.lines))
+  // A wider rule at the other end can open more of a set, but not of one connection.
+  return accepted.length === handwritten.length || (accepted.length > 0 && !deniesSet(denial))
+}
+
+function handwrittenRulesOf({ rules }: Leak): readonly RuleAccess[] {
+  return rules.map(({ rule }) => rule).filter(({ isHandwritten }) => isHandwritten)
+}
+
+/** Returns the handwritten rules that give a denial a conflict, and that the user has not accepted. */
+export function rulesAgainstDenial(files: CheckedFiles, denial: AccessLine): readonly RuleAccess[] {
+  const { workspace } = files
+  const leaks = leaksOfDenial(workspace, denial).filter((leak) => !isAccepted(workspace, denial, leak))
+  const rules = [...new Set(leaks.flatMap(handwrittenRulesOf))]
+  return rules.length > 0 && checkDenial(files, denial).conflicts.length > 0 ? rules : []
 }
 
 /** Returns one conflict for each line and each handwritten rule. */

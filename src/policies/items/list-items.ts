@@ -9,6 +9,7 @@ import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { exceedingItems, type RuleExceeds } from '#policies/items/codes/rule-exceeds'
 import { joinReplacements, type WorkloadReplaced } from '#policies/items/codes/workload-replaced'
 import { itemKinds } from '#policies/store/item-id'
+import { admittedDenialItems } from './admitted-denials'
 import type { ConnectionAdmitted } from './admitted-situation'
 import { withCheckedOffers } from './check-offers'
 import type { AccessElsewhere } from './codes/access-elsewhere'
@@ -136,6 +137,11 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
       withGroupRepair(assessment, withCheckedOffers(assessment, item)),
     ),
     ...(withFiles.length === 0 ? [] : groupItems(assessment)),
+    ...admittedDenialItems(
+      assessment,
+      withFiles.map(({ namespace }) => namespace),
+      own,
+    ),
     ...waitingItems(assessment)
       .filter(({ namespace }) => closed.has(namespace))
       .map((item) => withCheckedOffers(assessment, item)),
