@@ -17,7 +17,7 @@ import { sparedAccessOf } from '#policies/decisions/spared-sets'
 import { linesOfWait } from '#policies/decisions/stored-ends'
 import { presentTimeOf } from '#policies/decisions/waits'
 import { partsInSet } from '#policies/items/closable-parts'
-import type { ListedItem, RulePart } from '#policies/items/item'
+import type { ClosedPart, ListedItem, RulePart } from '#policies/items/item'
 import { accessOfParts } from '#policies/items/part-access'
 import type { SetOfItem } from '#policies/items/sets-of-item'
 import { connectionsOutside, setsOfItem } from '#policies/items/sets-of-item'
@@ -91,8 +91,10 @@ function editsIn(view: Assessed, choice: ClosingChoice): readonly LineEdit[] {
   const parts = all.filter((part) => namespaceOfPart(assessment, item, part) === namespace)
   const single = { ...item, connections, parts }
   const denials = isDenial && isAboutConnections(choice) ? denialsOfConnections(view, single) : []
+  // Without its flows, only the line of a wait shows which handwritten rules admit it.
+  const ofSilentWait = removeRuleEdits(namespace, connections.length === 0 ? handwrittenPartsIn(view, denials, []) : [])
   if (item.kind === 'denied')
-    return [...ofSets, ...editsOfConnections(view, single, isDenial), ...adding(namespace, denials)]
+    return [...ofSets, ...editsOfConnections(view, single, isDenial), ...ofSilentWait, ...adding(namespace, denials)]
   return [
     ...editsOfRules(view, parts),
     // Nothing has used the lines that an unused rule covers either.
@@ -121,7 +123,7 @@ function factsOfDenial(view: Assessed, { reason }: ChosenItem): Pick<LineFacts, 
 /** Deletes the line that allows a set. The compiler takes a denied set out of the other lines, so those stay. */
 function editsOfSet(view: Assessed, { item, isDenial }: ClosingChoice, set: SetOfItem): readonly LineEdit[] {
   const { denial, need } = set
-  const { namespace, decisions, workspace } = view
+  const { namespace, decisions } = view
   const lines = currentLinesOf(view)
   const title = titleOfDecision({ subject: denial })
   const facts = {
@@ -139,13 +141,9 @@ function editsOfSet(view: Assessed, { item, isDenial }: ClosingChoice, set: SetO
     lines.permits.filter((permit) => isDenial && permit.facts.verb === 'wait'),
     holes,
   )
-  const onPorts = accessOf(policiesInFiles(workspace, namespace)).filter((rule) =>
-    holes.some(({ ports }) => containsPorts(ports, rule.ports)),
+  const parts = handwrittenPartsIn(view, denials, sparedInside(view, denial, denials)).filter((part) =>
+    part.except === undefined ? !isOfStatedLine(view, lines, part) : isDenial,
   )
-  const spared = sparedInside(view, denial, denials)
-  const parts = denials
-    .flatMap((line) => partsInSet(view, rulesWithoutLine(view, onPorts), line, spared))
-    .filter((part) => (part.except === undefined ? !isOfStatedLine(view, lines, part) : isDenial))
   // One wait can have the sets of several clients, and each of those has a note.
   const ofWait = lines.notes.filter(
     ({ id, waitId = id }) => item.situation.kind === 'connection-waiting' && waitId === item.id,
@@ -157,6 +155,19 @@ function editsOfSet(view: Assessed, { item, isDenial }: ClosingChoice, set: SetO
     ...removeRuleEdits(namespace, parts),
     ...adding(namespace, isDenial ? denials : []),
   ]
+}
+
+/** Returns what the rules without a line must lose for these denials. */
+function handwrittenPartsIn(
+  view: Assessed,
+  denials: readonly AccessLine[],
+  spared: readonly Access[],
+): readonly ClosedPart[] {
+  const holes = denials.flatMap(accessIn)
+  const onPorts = accessOf(policiesInFiles(view.workspace, view.namespace)).filter((rule) =>
+    holes.some(({ ports }) => containsPorts(ports, rule.ports)),
+  )
+  return denials.flatMap((line) => partsInSet(view, rulesWithoutLine(view, onPorts), line, spared))
 }
 
 /** The rule of a stated line can differ from it, as after a deleted denial. It can lose addresses, and otherwise conflicts with a denial. */
