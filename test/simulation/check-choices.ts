@@ -247,7 +247,11 @@ function mayClose(session: Session, { item, choice }: Decision, probe: Connectio
     : []
   // The rule of a group loses what is denied to one member, and a later member has no line of its own.
   const hasFuturePod = [client, server].some((end) => end.kind === 'pod' && end.workload === undefined)
-  const ofMembers = hasFuturePod ? forEachMember(session, groupsOf(session.review), probe) : []
+  // Neither has a present member that never makes the call. It loses the rule only if the choice says so.
+  const isAnnounced =
+    choice.risks.some(({ kind }) => kind === 'narrows-group') &&
+    !attempts.some((one) => one.client.id === client.id && one.server.id === server.id && one.port === port)
+  const ofMembers = hasFuturePod || isAnnounced ? forEachMember(session, groupsOf(session.review), probe) : []
   return [probe, ...alike, ...ofMembers].some((connection) => hasConnection(item, connection))
 }
 

@@ -14,6 +14,7 @@ import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { Deciding } from '#policies/decisions/stored-ends'
 import { carriedPortsOf } from '#policies/needs/carried-ports'
+import { statedCallOf } from '#policies/needs/group-calls'
 import {
   type End,
   isGuessed,
@@ -51,6 +52,15 @@ export function selectedOwnersOf(
 export function groupRisks({ namedGroupsOf }: RuleSetting, needs: readonly Need[]): readonly Risk[] {
   const groups = new Set(needs.flatMap((need) => Object.values(namedGroupsOf(need))).map(printGroup))
   return groups.size === 0 ? [] : [{ kind: 'admits-group', groups: [...groups] }]
+}
+
+/** What a denial of these needs takes from the other members of their groups. */
+export function groupRisksOfDenial({ namedGroupsOf, verdictOf }: Assessed, needs: readonly Need[]): readonly Risk[] {
+  const ruled = needs
+    .flatMap((need) => statedCallOf(need)?.needs ?? [])
+    .filter((one) => verdictOf(one).kind === 'allowed')
+  const groups = new Set(ruled.flatMap((need) => Object.values(namedGroupsOf(need))).map(printGroup))
+  return groups.size === 0 ? [] : [{ kind: 'narrows-group', groups: [...groups] }]
 }
 
 export function sideEffectsOf(setting: RuleSetting, need: Need): readonly Risk[] {

@@ -11,7 +11,7 @@ import { type Fact, type RecordedTraffic, recordedTrafficOf } from '#policies/it
 import { type AnySituation, canWait, type Item, type RulePart } from '#policies/items/item'
 import { isNetworkChoice } from '#policies/items/network-offer'
 import { admittedBy } from '#policies/items/offer'
-import { groupRisks } from '#policies/items/side-effects'
+import { groupRisks, groupRisksOfDenial } from '#policies/items/side-effects'
 import { teamsOf } from '#policies/items/teams'
 import type { End, Need } from '#policies/needs/need'
 import type { ItemKind } from '#policies/store/item-id'
@@ -202,13 +202,17 @@ function choicesOf(view: Assessed, offer: Item): readonly ReviewChoice[] {
   const getsRule = ({ adds, situation }: Item): boolean =>
     adds !== undefined || situation.kind === 'connection-undecided'
   const addsRules = (patterns ?? offer.groups) === undefined && (offer.members ?? [offer]).some(getsRule)
-  const ofGroups = addsRules ? groupRisks(view, offer.connections) : []
+  const risksOfGroups = {
+    allow: addsRules ? groupRisks(view, offer.connections) : [],
+    deny: offer.groups === undefined ? groupRisksOfDenial(view, offer.connections) : [],
+    remove: [],
+  }
   return choices.map(({ verb, effect, risks, isSuggested = false }) => ({
     verb,
     id,
     args: [`--${verb}`, id],
     effect,
-    risks: verb === 'allow' ? [...risks, ...ofGroups] : risks,
+    risks: [...risks, ...risksOfGroups[verb]],
     isSuggested,
     ...(verb === 'allow' &&
       writesRules && {
