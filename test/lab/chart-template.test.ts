@@ -63,9 +63,11 @@ describeLab('the chart under helm template', () => {
         const isReadOnly = volumeMounts.find((mount) => mount.name === name)?.readOnly
         return hostPath === undefined ? [] : `\`${hostPath.path}\`${isReadOnly ? ' (read-only)' : ''}`
       })
+      // Two volumes can have the same path.
+      const widest = paths.filter((path) => !paths.some((other) => path === `${other} (read-only)`))
       const capabilities = securityContext.capabilities.add.map((name) => `\`${name}\``)
       const values = setting === '' ? 'The defaults' : `\`${setting.split(',').at(-1)}\``
-      rows.push([values, capabilities.join(', '), paths.join(', ')])
+      rows.push([values, capabilities.join(', '), widest.join(', ')])
     }
     expectGeneratedTable('docs/security.md', ['Values', 'Capabilities', 'Host paths'], rows)
   })
