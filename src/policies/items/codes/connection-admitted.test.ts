@@ -34,3 +34,19 @@ test('the rule for the internet goes whole, and its other servers become items a
   expect(review.list({ remove: [item.id] })).toEqual(['denied pay/web → api.cards.example:443'])
   expect(review.text()).not.toContain('ipBlock')
 })
+
+const toSettle = 'podSelector: {matchLabels: {app: settle}}'
+const fromWeb = 'ingress: [{from: [{podSelector: {matchLabels: {app: web}}}], ports: [{port: 22}]}]'
+
+test('one acceptance is enough if only the rule at one end could be removed', () => {
+  const review = closedReviewer(call('web', 'settle', 22, day(15)))
+  review.run({ deny: [review.id('pay/settle:22')] })
+  const toOthers = '{podSelector: {matchExpressions: [{key: app, operator: NotIn, values: [web]}]}}'
+  const egress = `egress: [{to: [${toOthers}], ports: [{port: 22}]}]`
+  review.files.set('out.yaml', policy('out', `podSelector: {matchLabels: {app: web}}\n${egress}`))
+  review.files.set('in.yaml', policy('in', `${toSettle}\n${fromWeb}`))
+  const [item] = withCode(review.run(), 'connection-admitted')
+  const codes = review.run({ allow: [item.id] }).items.map(({ code }) => code)
+  expect(codes).not.toContain('connection-admitted')
+  expect(codes).not.toContain('files-conflict')
+})
