@@ -67,14 +67,14 @@ export function changedUrls(
       for (const [old, next] of pairRecords({ before, after }, request)) {
         const { winner } = old.match
         const heirs = next ? [next.match.winner] : rules.filter(({ host }) => host === winner.host)
-        const hasStoredLines = heirs.some((heir) => isOtherKind(winner, heir))
-        const isMain = suffix !== 'x' && (isOld.has(candidate) || hasStoredLines)
-        const unread = hasStoredLines && unreadAnnotations(old.match).length > 0
-        const { known, unknown } = comparableRecord(after, old, next, hasStoredLines)
+        const isConverted = heirs.some((heir) => isOtherKind(winner, heir))
+        const isMain = suffix !== 'x' && (isOld.has(candidate) || isConverted)
+        const unread = isConverted && unreadAnnotations(old.match).length > 0
+        const { known, unknown } = comparableRecord(after, old, next, isConverted)
         for (const text of unknown) notChecked.add(text)
         // An unread annotation can explain a redirect or a narrower match, but not a path without any backend.
         const isExplained = next
-          ? !next.backends && (unread || (hasStoredLines && next.match.winner.rule.extension))
+          ? !next.backends && (unread || (isConverted && next.match.winner.rule.extension))
           : unread && heirs.some((heir) => heir.rule.backends.length > 0 && wordsOf(heir) === wordsOf(winner))
         const change = compareUrl(trees, known, next, request, isMain && !isExplained)
         if (change === undefined || (unknown.length > 0 && isEqual(change))) continue

@@ -24,17 +24,17 @@ export function comparableRecord(
   after: Cluster,
   old: UrlRecord,
   next: UrlRecord | undefined,
-  hasStoredLines: boolean,
+  isConverted: boolean,
 ): { readonly known: UrlRecord; readonly unknown: readonly string[] } {
   const move = `the move of ${printRef(refOf(old.match.winner.route.meta))}`
   const because = (names: readonly string[]): string => `because Portolan does not model ${joinWithLimit(names, 3)}`
-  const unread = hasStoredLines ? unreadAnnotations(old.match) : []
+  const unread = isConverted ? unreadAnnotations(old.match) : []
   if (unread.length > 0) {
     const known = { ...(next ?? old), match: old.match, backends: old.backends, restrictions: old.restrictions }
     return { known, unknown: [`${move} apart from its backends, ${because(unread)}`] }
   }
   if (next === undefined || !isMove(old.match, next.match)) return { known: old, unknown: [] }
-  const extensions = hasStoredLines ? extensionsOf(after, next.match) : []
+  const extensions = isConverted ? extensionsOf(after, next.match) : []
   const hidden = fields
     .slice(0, Math.max(0, ...extensions.map(({ place }) => reach[place])))
     .filter(([field]) => String(old[field]) !== String(next[field]))
