@@ -1,11 +1,10 @@
 /** Unpacks gzip, and decodes a whole input as text or recognizes it as an archive. */
-import { constants, isUtf8 } from 'node:buffer'
+import { constants } from 'node:buffer'
 import { promisify } from 'node:util'
 import { gunzip, gunzipSync, constants as zlib } from 'node:zlib'
 import { decodeBytes, encodingOf } from '#base/decode-bytes'
 import { errorCodeOf, Failure, undefinedOnError } from '#base/failure'
 import { isGzip } from './peek-stream'
-import { textOfBytes } from './tree-reader'
 
 /** V8's maximum string length, about 512 MB. */
 export const maxInputBytes = constants.MAX_STRING_LENGTH
@@ -88,9 +87,7 @@ export function gzipFailure(name: string, error: unknown): Failure {
 }
 
 function decodePlain(bytes: Buffer): DecodedInput {
-  const text = isUtf8(bytes)
-    ? textOfBytes(bytes).replace(/^\ufeff/, '')
-    : undefinedOnError(() => decodeBytes(bytes, { fatal: true }))
+  const text = undefinedOnError(() => decodeBytes(bytes, { fatal: true }))
   // No format that Portolan reads allows a null character, and UTF-16 without its mark is full of them.
   if (text !== undefined && !text.includes('\0'))
     return { kind: 'text', text: withLineFeeds(text), encoding: encodingOf(bytes) }
