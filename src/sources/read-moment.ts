@@ -8,6 +8,7 @@ import { type Moment, momentMs, type OwnerThen } from '#diagnosis/evidence/momen
 import type { SymptomQuestion } from '#diagnosis/verdict/question'
 import { workloadIdOfPod } from '#flows/pod-workload'
 import { serviceAddresses } from '#objects/model/service'
+import type { Symptom } from '#objects/reports/symptom'
 import type { FlowRecord } from '#wire/flow-record'
 import type { AddressRecord, OwnershipRecord, PodOwnerRecord } from '#wire/owner-record'
 
@@ -30,14 +31,10 @@ const maxWorkloads = 6
 export async function readMoment(
   record: RecordReader,
   ask: (moment: Moment) => SymptomQuestion,
-  {
-    text,
-    error,
-    time,
-  }: { readonly text: string; readonly error: { host?: string; port?: number }; readonly time: number },
+  { text, error, clientAddress, time }: Pick<Symptom, 'text' | 'error' | 'clientAddress'> & { readonly time: number },
 ): Promise<Moment> {
   const [since = '', at = '', until = ''] = [-momentMs, 0, momentMs].map((ms) => new Date(time + ms).toISOString())
-  const written = [...new Set([canonicalIp(error.host ?? '') ?? [], addressesInText(text)].flat())]
+  const written = [...new Set([canonicalIp(error.host ?? '') ?? [], clientAddress ?? [], addressesInText(text)].flat())]
   const addresses = written.filter((address) => !isLoopback(address)).slice(0, maxAddresses)
   const owners = await Promise.all(
     addresses.map((address) => readOwner(record, address, at, address === error.host ? error.port : undefined)),

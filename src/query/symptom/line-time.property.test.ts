@@ -105,3 +105,22 @@ test('a gap in the record does not overrule the start time of a pod', () => {
   expect(causeWith(noon - 3_600_000)).not.toContain('shop/job')
   expect(causeWith(noon - 1000)).toContain('pod shop/job had ended')
 })
+
+const droppedFrom = (address: string) =>
+  `kube-router DROP IN=a OUT=b SRC=${address} DST=10.244.1.2 PROTO=TCP SPT=40000 DPT=8080`
+
+test('the source of a dropped packet is not a pod that started later', () => {
+  const headlineAt = (age: number) =>
+    answerOf(clusterWithStart(noon - 600_000), `${minutesAgo(age)} ${droppedFrom('10.244.1.7')}`).headline
+  expect(headlineAt(1)).toContain('shop/report')
+  expect(headlineAt(60)).not.toContain('shop/report')
+})
+
+test('the source of a dropped packet is the workload that the record has for its time', () => {
+  const workload = { kind: 'StatefulSet', name: 'web' }
+  const owners = [{ address: '10.244.1.7', holder: { kind: 'pod', namespace: 'shop', name: 'web-gone', workload } }]
+  const [symptom] = symptomsIn(`${minutesAgo(60)} ${droppedFrom('10.244.1.7')}`)
+  const symptoms = [{ ...symptom, moment: { readAt: noon, owners, flows: [], pods: [], isCut: false } }]
+  const { headline } = explainRequest(clusterWithStart(noon - 600_000), { to: '-' }, { symptoms }).result.verdict
+  expect(headline).toMatch(/^shop\/web → /)
+})

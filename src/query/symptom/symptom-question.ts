@@ -1,5 +1,6 @@
 /** Turns a symptom into the question about its connection, from its client to its subject. */
 
+import { printRef } from '#base/finding'
 import { canonicalIp } from '#base/ip'
 import type { Context } from '#diagnosis/context/context'
 import { ownerOfAddress, type Subject, subjectsNamed } from '#diagnosis/context/names/name-index'
@@ -8,10 +9,10 @@ import { externalClients } from '#diagnosis/dependencies/declared-connections'
 import type { Client, Resolution } from '#diagnosis/dependencies/dependency'
 import { askedBy, parseClient } from '#diagnosis/dependencies/parse-client'
 import { type Destination, endpointOfAddress } from '#diagnosis/dependencies/parse-destination'
-import type { PodSet } from '#diagnosis/dependencies/pod-sets'
+import { type PodSet, podSetsOf } from '#diagnosis/dependencies/pod-sets'
 import { resolutionsFrom, resolutionsTo, resolveDependency } from '#diagnosis/dependencies/resolve-dependency'
 import { isLoopback, type LocatedError, locateError } from '#diagnosis/evidence/locate-error'
-import { ownerThen, type RecordedSymptom as Symptom } from '#diagnosis/evidence/moment'
+import { existedThen, ownerThen, type RecordedSymptom as Symptom } from '#diagnosis/evidence/moment'
 import type { Basis, Question, SymptomQuestion } from '#diagnosis/verdict/question'
 import { targetNameOf } from '#diagnosis/verdict/stages'
 import { entryPointsOf } from '#network/routes/entry-points'
@@ -129,8 +130,8 @@ function basisOfDestination(
 }
 
 function clientOf(context: Context, symptom: Symptom, source: string | undefined): Client {
-  const given = source || symptom.clientAddress
-  if (given) return parseClient(context, given)
+  if (source) return parseClient(context, source)
+  if (symptom.clientAddress !== undefined) return clientWithAddress(context, symptom, symptom.clientAddress)
   // A browser or kubectl can also run in a pod, and must if it gets a reply from a ClusterIP.
   const { host = '' } = symptom.error
   const isInside = subjectsNamed(context.cluster, host).some(
@@ -138,6 +139,20 @@ function clientOf(context: Context, symptom: Symptom, source: string | undefined
   )
   if (symptom.client === 'outside' && !isInside) return externalClients
   const workload = symptom.client === 'pod' ? reporterOf(context, symptom) : undefined
+  return workload === undefined ? { kind: 'any' } : { kind: 'workload', workload }
+}
+
+/** The pod that had an address at the time of the line. Its workload stands for one that is gone. */
+function clientWithAddress(context: Context, symptom: Symptom, address: string): Client {
+  const today = ownerOfAddress(context.cluster, address, undefined)
+  const { holder, previous } = ownerThen(symptom, address) ?? {}
+  const isSameOwner =
+    today?.kind === 'pod'
+      ? existedThen(symptom, today.pod)
+      : today?.kind === 'node' || (holder ?? previous)?.kind !== 'pod'
+  if (isSameOwner) return parseClient(context, address)
+  const owner = holder?.kind === 'pod' && holder.workload && { ...holder.workload, namespace: holder.namespace }
+  const workload = owner ? podSetsOf(context.cluster).get(printRef(owner)) : undefined
   return workload === undefined ? { kind: 'any' } : { kind: 'workload', workload }
 }
 
