@@ -57,3 +57,23 @@ test('a denied connection that keeps trying is one line in every format, and the
   recordFailures([2, 3])
   expect((await print()).out).not.toContain('still trying')
 })
+
+test('explain does not advise allowing a blocked connection that may explain an error text', async () => {
+  const cluster = statedCluster({ workloads: ['shop/api', 'shop/db'], calls: [['shop/api', 'shop/db', 8080]] })
+  await cluster.close()
+  await cluster.run('policy', 'block', 'shop/api', 'shop/db:8080', './policies')
+  cluster.write(
+    'service.yaml',
+    'apiVersion: v1\nkind: Service\nmetadata: {namespace: shop, name: db}\nspec: {selector: {app: db}, ports: [{port: 5432, targetPort: 8080}]}\n',
+  )
+  const input = ['./cluster.yaml', './service.yaml', './policies'].flatMap((path) => ['--from', path])
+  const { out } = await cluster.run(
+    'explain',
+    'shop/api',
+    'dial tcp db.shop:5432: connect: connection refused',
+    ...input,
+  )
+  expect(out).toContain('no cause is proven')
+  expect(out).toMatch(/is\s+blocked\s+on\s+purpose/)
+  expect(out).not.toMatch(/allow\s+egress/)
+})

@@ -71,11 +71,14 @@ export function withAllowRule(given: Context, { asked, url }: Question, answer: 
   const isDenial = ({ finding, role, status }: AnswerCause): boolean =>
     finding.isDenial === true && role === undefined && status !== 'unknown'
   const lead = answer.causes.find(isDenial)
-  const calls = lead ? [url?.outbound?.external ?? [], asked].flat() : []
-  const block = findBlock(given, calls.flatMap(deniedConnectionsOf))
+  const calls = [url?.outbound?.external ?? [], asked].flat()
+  // A denial that only may explain an error text must not be lifted either.
+  const mayBeDenial = ({ role, ...cause }: AnswerCause): boolean =>
+    (role === undefined || role === 'candidate') && isDenial(cause)
+  const block = answer.causes.some(mayBeDenial) ? findBlock(given, calls.flatMap(deniedConnectionsOf)) : undefined
   if (block !== undefined)
-    return { ...answer, causes: answer.causes.map((cause) => (isDenial(cause) ? asIntended(cause, block) : cause)) }
-  const [fix] = calls.flatMap((call) => fixOf(contextWithMesh(given), call) ?? [])
+    return { ...answer, causes: answer.causes.map((cause) => (mayBeDenial(cause) ? asIntended(cause, block) : cause)) }
+  const [fix] = (lead ? calls : []).flatMap((call) => fixOf(contextWithMesh(given), call) ?? [])
   if (fix === undefined) return { ...answer, causes: answer.causes.map((cause) => withIntentOfSetting(given, cause)) }
   const causes = answer.causes.map((cause) => {
     if (!isDenial(cause)) return cause
