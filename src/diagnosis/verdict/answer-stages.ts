@@ -1,6 +1,7 @@
 /** The stages of an answer: those of the entrance, those of the asked connection, and the one that the leading cause marks. */
 
 import type { Context } from '#diagnosis/context/context'
+import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { sentenceOf } from '#objects/model/explanation'
 import { type StageName, stageNames } from '#objects/model/stage'
 import type { Conclusion } from './conclude'
@@ -24,11 +25,9 @@ export function stagesOfAnswer(
     knownCallers,
   } = examined
   // An error text is of one client, which need not be the one that another fault stops.
+  const hasUnknownClient = symptom !== undefined && main?.ends.resolution.dependency.client.kind === 'any'
   const isOfOtherClient = (cause: VerdictCause): boolean =>
-    symptom !== undefined &&
-    main?.ends.resolution.dependency.client.kind === 'any' &&
-    cause.isOfOneClient === true &&
-    cause.group !== lead?.cause.group
+    hasUnknownClient && cause.isOfOneClient === true && cause.group !== lead?.cause.group
   const narrowed = (verdict: Verdict): Verdict => ({
     ...verdict,
     causes: verdict.causes.filter((cause) => !isOfOtherClient(cause)),
@@ -40,8 +39,11 @@ export function stagesOfAnswer(
   const stages = withEntry(examined, main ? stagesOf(context, narrowed(main), callers) : []).map((one): FoundStage => {
     if (one.status !== 'ok') return one
     if (isPast) return { ...one, status: 'skipped', text: `now: ${one.text}` }
-    return one.stage === 'policy' && isIsolated
-      ? { ...one, status: 'skipped', text: `for the proxy: ${one.text}` }
+    if (one.stage !== 'policy') return one
+    if (isIsolated) return { ...one, status: 'skipped', text: `for the proxy: ${one.text}` }
+    // The policies that allow the known clients can deny the one that has logged the error.
+    return hasUnknownClient && preparedPoliciesOf(context).base.policies.length > 0
+      ? { ...one, status: 'skipped', text: `${one.text}; the client is not known` }
       : one
   })
   const isPlaced = level === 'cause' || (level === 'hop' && symptom?.basis.destination !== 'guessed')
