@@ -7,7 +7,7 @@ import { accessIn, isWholeNamespace, namespaceOfEnd, podsIn, subjectSideOf } fro
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
 import { accessSides, canBeWidened } from '#policies/access/access-line'
 import { distinctEnds } from '#policies/access/access-text'
-import { beyond, containsEnd } from '#policies/access/beyond'
+import { beyond, containsEnd, within } from '#policies/access/beyond'
 import { directoryOf } from '#policies/files/plain-home'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { accessFormat } from '#policies/store/access-file'
@@ -46,7 +46,9 @@ export function settleLines(
     const facts = answered(given)
     return facts.verb === 'wait' && facts.date === undefined ? asNewWait(facts, today) : facts
   }
-  const permits = withFacts(lines.permits, settle).filter(({ facts }) => isStated(facts) && !isWaitOver(facts))
+  const permits = withFacts(lines.permits, settle)
+    .filter(({ facts }) => isStated(facts) && !isWaitOver(facts))
+    .map((permit) => withoutLostHost(target, permit))
   const notes = lines.notes
     .map(settle)
     .filter((note) => !isWaitOver(note))
@@ -55,6 +57,14 @@ export function settleLines(
 }
 
 export const knownDecisions = memoize(decisionsOfWorkspace)
+
+/** A line with `in` has its rule in a handwritten policy. If that rule is gone, the line gets one of Portolan's. */
+function withoutLostHost(target: ReconcileTarget, permit: Permit): Permit {
+  if (permit.facts.host === undefined) return permit
+  const handwritten = writtenRulesOf(target).filter(({ home }) => home.kind === 'host')
+  const hasRule = within(handwritten, [permit]).length > 0 || beyond([permit], handwritten).length === 0
+  return hasRule ? permit : { ...permit, facts: { ...permit.facts, host: undefined } }
+}
 
 function asNewWait<Facts extends LineFacts>(facts: Facts, date: string): Facts {
   const owner = facts.owner ?? namespacesInSubject(facts.title ?? '')[0]
