@@ -111,11 +111,12 @@ function findForwardedCall(population: Population, question: ReachQuestion): Exa
   return undefined
 }
 
-/** The rules of a line treat all of its pairs alike, so the first one stands for them. */
+/** The rules of a line treat all of its pairs alike, so the first one stands for them. They name its ClusterIP themselves. */
 function tryWays(population: Population, pattern: Pattern): readonly TriedWay[] {
   const [pair] = exposedPairsOf(population, pattern)
   if (pair === undefined) return []
   return waysTo(population, pair[1])
+    .filter(({ kind }) => kind !== 'ClusterIP')
     .filter(({ protocol, port }) => intersectPorts(portsOfPattern(pattern), singlePort(protocol, port)).size > 0)
     .map((way) => {
       const failure = findFailureOnWay(population, ...pair, way)

@@ -1,5 +1,5 @@
 /**
- * The ways to a pod besides its own address and a ClusterIP: a load balancer, an external IP, a node port and a host port.
+ * The ways to a pod besides its own address: a load balancer, an external IP, a node port, a host port, and for some plugins a ClusterIP.
  * A node translates each, so the policies can see other ends. The datapath's trace says which, as it does for `explain`.
  */
 
@@ -26,12 +26,13 @@ import { isFromManifest, type Pod, resolvePort } from '#objects/model/pod'
 import { isExposed, type Protocol, type Service, serviceAddresses } from '#objects/model/service'
 import { intersectPorts, singlePort, subtractPorts, unitePorts } from '#policies/patterns/port-sets'
 import type { PodOwner } from '#policies/record/pod-owners'
+import { mayAdmitClusterIp, rulesForClusterIps } from './cluster-ip-rules'
 import { evaluateDirectionPorts } from './direction-ports'
 import { type Member, type Population, presentOwnersOf } from './population'
 
 export type Way = {
   /** An external IP counts as a load balancer. */
-  readonly kind: 'load balancer' | 'node port' | 'host port'
+  readonly kind: 'load balancer' | 'node port' | 'host port' | 'ClusterIP'
   readonly service?: Service | undefined
   readonly entrance: Entrance
   readonly protocol: Protocol
@@ -46,18 +47,31 @@ export function printWay({ kind, service, entrance }: Way): string {
 }
 
 /** Only a running cluster has the addresses of these ways. */
-export function waysTo({ context }: Population, { endpoint }: Member): readonly Way[] {
+export function waysTo(population: Population, { endpoint }: Member): readonly Way[] {
+  const { context } = population
   const pod = endpoint.kind === 'pod' ? context.cluster.pods.get(keyOf(endpoint.pod.meta)) : undefined
-  return pod === undefined || isFromManifest(pod) ? [] : waysOfPod(context)(pod)
+  return pod === undefined || isFromManifest(pod) ? [] : effectiveWays(population)(pod)
 }
+
+/** Most plugins see the backend of a ClusterIP, which makes that the same as the pod's own address. */
+const effectiveWays = memoize(({ context, policyIndex }: Population) =>
+  memoize((pod: Pod): readonly Way[] => {
+    const target = { kind: 'pod', pod } as const
+    return waysOfPod(context)(pod).filter(
+      (way) => way.kind !== 'ClusterIP' || mayAdmitClusterIp(policyIndex, callOfClusterIp(target, target, way)),
+    )
+  }),
+)
 
 /** Returns the workloads that have such a way. */
 export const exposedOwnersOf = memoize((population: Population): ReadonlySet<PodOwner> => {
   const { services, pods } = population.context.cluster
   const hasHostPort = ({ containers }: Pod): boolean =>
     containers.some(({ ports }) => ports.some((one) => one.hostPort))
+  const mayHaveWay = (service: Service): boolean =>
+    isExposed(service) || rulesForClusterIps(population.policyIndex).length > 0
   const near = new Set(
-    [...[...services.values()].filter(isExposed), ...[...pods.values()].filter(hasHostPort)].map(
+    [...[...services.values()].filter(mayHaveWay), ...[...pods.values()].filter(hasHostPort)].map(
       ({ meta }) => meta.namespace,
     ),
   )
@@ -85,6 +99,9 @@ const waysOfPod = memoize(({ cluster }: Context) =>
         const balanced = serviceAddresses(service).filter((address) => !service.clusterIPs.includes(address))
         const common = { service, protocol, port }
         return [
+          ...at(service.clusterIPs.slice(0, 1), called).map(
+            (entrance): Way => ({ ...common, kind: 'ClusterIP', entrance }),
+          ),
           ...at(balanced, called).map((entrance): Way => ({ ...common, kind: 'load balancer', entrance })),
           ...at(addressesOf(own, other), nodePort).map((entrance): Way => ({ ...common, kind: 'node port', entrance })),
         ]
@@ -107,7 +124,7 @@ export function portsByWays(population: Population, client: Member, server: Memb
   let found: ForwardedPorts = { allowed: none, unknown: none }
   for (const way of waysTo(population, server)) {
     const port = subtractPorts(intersectPorts(ports, singlePort(way.protocol, way.port)), found.allowed)
-    const works = port.size > 0 && mayLeave(population, client, server, way) && canWork(population, client, server, way)
+    const works = port.size > 0 && worksByWay(population, client, server, way)
     if (works === true)
       found = {
         allowed: unitePorts(found.allowed, port),
@@ -117,6 +134,18 @@ export function portsByWays(population: Population, client: Member, server: Memb
     if (works === null) found = { ...found, unknown: unitePorts(found.unknown, port), way: found.way ?? way }
   }
   return found
+}
+
+function worksByWay(population: Population, client: Member, server: Member, way: Way): boolean | null {
+  if (way.kind !== 'ClusterIP')
+    return mayLeave(population, client, server, way) && canWork(population, client, server, way)
+  if (client.endpoint.kind !== 'pod' || !admits(population, server, client.of, way)) return false
+  return evaluatorOf(population)(callOfClusterIp(client.endpoint, server.endpoint, way)).allowed
+}
+
+function callOfClusterIp(source: Endpoint, target: Endpoint, way: Way): EndpointConnection {
+  const { entrance, protocol, port, service } = way
+  return { source, target, protocol, port, service, servicePort: entrance.port, isThroughService: true }
 }
 
 /** A trace is slow. The client's policies see either the backend or the entrance, and most deny both. */
