@@ -25,7 +25,7 @@ const maxExamples = 3
 
 /** An acceptance lasts only while one of those pods runs, because the same URL can lead to any broker tomorrow. */
 export function foreignRecordItems(
-  assessment: Pick<ClusterAssessment, 'context' | 'decisions' | 'ends' | 'origin' | 'until'>,
+  assessment: Pick<ClusterAssessment, 'context' | 'decisions' | 'ends' | 'lastRecorded' | 'origin'>,
   namespaces: readonly string[],
 ): readonly ListedItem<RecordForeign>[] {
   const { origin, decisions } = assessment
@@ -74,21 +74,23 @@ export function foreignRecordItems(
 
 /**
  * Plain flows have no UIDs. They are foreign if they share no pod and no address with the cluster, although one of
- * their workloads had a pod in that cluster before they end. An older record of the same cluster lacks such a pod.
+ * their workloads had a pod in that cluster before its flows end. An older record of the same cluster lacks such a pod.
  */
 function foreignPodsOfFlows({
   context: { cluster },
   ends,
-  until,
-}: Pick<ClusterAssessment, 'context' | 'ends' | 'until'>): RecordOrigin['pods'] {
+  lastRecorded,
+}: Pick<ClusterAssessment, 'context' | 'ends' | 'lastRecorded'>): RecordOrigin['pods'] {
   const running = [...cluster.pods.values()].filter((pod) => !isFromManifest(pod) && !pod.hostNetwork)
   const recorded = [...ends.own.values()].flat().flatMap(({ end }) => (end.isHostNetwork ? [] : end))
   const known = new Set(running.flatMap(({ meta, podIPs }) => [keyOf(meta), ...podIPs]))
   if (recorded.some(({ namespace, name, address }) => known.has(`${namespace}/${name}`) || known.has(address ?? '')))
     return []
-  const workloads = new Set(recorded.map(({ namespace, workload }) => `${namespace}/${workload?.name}`))
-  const hasRunMeanwhile = ({ meta, startTime = '' }: Pod): boolean =>
-    (parseInstant(startTime) ?? until) < until && workloads.has(`${meta.namespace}/${workloadOfPod(meta)?.name ?? ''}`)
+  const lastFlows = new Map([...lastRecorded].map(([{ namespace, name }, time]) => [`${namespace}/${name}`, time]))
+  const hasRunMeanwhile = ({ meta, startTime = '' }: Pod): boolean => {
+    const until = lastFlows.get(`${meta.namespace}/${workloadOfPod(meta)?.name ?? ''}`)
+    return until !== undefined && (parseInstant(startTime) ?? until) < until
+  }
   if (!running.some(hasRunMeanwhile)) return []
   const pods = recorded.flatMap(({ namespace, name }) =>
     namespace === null ? [] : { namespace, name, uid: `${namespace}/${name}`, isDead: false },
