@@ -8,6 +8,7 @@ import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cl
 import { heldNamespacesOf, viewOf } from '#policies/assessment/namespace-view'
 import { isStatedEnd } from '#policies/assessment/written-rules'
 import { isDeniedByUser, wasRemoved } from '#policies/decisions/decided-needs'
+import { idsOfAccess } from '#policies/decisions/ids'
 import { deniedItem } from '#policies/items/codes/connection-denied'
 import {
   allNeedsOfGroup,
@@ -133,10 +134,14 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
     )
   const isOfOtherGroup = (facts: LineFacts): boolean =>
     facts.scope === undefined && groupsOfLine(facts).length > 0 && !namesChosen(facts)
+  const forbidden = new Set(
+    needs.filter((need) => assessment.whyMemberOnly(need) === 'forbidden').flatMap((need) => idsOfAccess(need)),
+  )
   const regroup = (stored: Permit): readonly Permit[] => {
     const fields = rescope(stored.facts)
     const permit = fields === undefined ? stored : { ...stored, facts: { ...stored.facts, ...fields } }
     // A call that the new group does not get stays that of the group which it replaces, or of the one at its other end.
+    if (forbidden.has(stored.facts.id) && isOfReplacedGroup(stored.facts)) return [stored]
     if (permit.facts.scope === 'member' && (isOfReplacedGroup(stored.facts) || isOfOtherGroup(stored.facts)))
       return [stored]
     if (permit.facts.scope === 'group') return namesChosen(permit.facts) && namesRemoved(permit.facts) ? [] : [permit]
