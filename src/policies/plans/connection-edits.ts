@@ -15,7 +15,7 @@ import { addressesToLeaveOut, closableParts } from '#policies/items/closable-par
 import type { ClosedPart, Item } from '#policies/items/item'
 import { accessOfParts } from '#policies/items/part-access'
 import { isGone } from '#policies/needs/lifetime'
-import type { Need } from '#policies/needs/need'
+import type { End, Need } from '#policies/needs/need'
 import { ownersOf, portTitle } from '#policies/needs/need'
 import { internetTitle } from '#policies/store/end-titles'
 import type { Permit } from '#policies/store/permits'
@@ -63,7 +63,9 @@ export function editsOfConnections(view: Assessed, item: ChosenItem, isDenial: b
     : connections.flatMap((need) => addressEdits(view, others, need))
   return [
     ...[...ids].map((one): LineEdit => ({ kind: 'delete', namespace, id: one })),
-    ...subtractEdits(within(others, exact).filter((permit) => hasNoOtherUse(view, permit))),
+    ...subtractEdits(
+      within(others, exact).filter((permit) => mayAdmit(permit, connections) && hasNoOtherUse(view, permit)),
+    ),
     ...others.flatMap((permit) => backendEdits(view, permit, connections)),
     ...(hasAddress ? ofAddress : []),
     ...ofHandwritten,
@@ -109,6 +111,14 @@ function internetEdits(permits: readonly Permit[], { id, connections: [need] }: 
   const name = { id: idOfInternetOffer(id), title: `${need.source.title} → ${internetTitle}${portTitle(need)}` }
   const toInternet = permits.filter(({ server }) => server.kind === 'internet')
   return allowEdits(toInternet.map((permit) => ({ ...permit, facts: { ...permit.facts, ...name, seen: undefined } })))
+}
+
+/** A line for a pod can lie inside the rule for another peer, such as the nodes, and is no part of that connection. */
+function mayAdmit({ client, server }: Permit, connections: readonly Need[]): boolean {
+  const fits = (end: AccessEnd, { owner }: End): boolean => end.kind !== 'pods' || owner !== undefined
+  return (
+    connections.length === 0 || connections.some(({ source, target }) => fits(client, source) && fits(server, target))
+  )
 }
 
 /** True for a rule of an earlier release that names no decision, and for that of a workload which is gone or renamed. */
