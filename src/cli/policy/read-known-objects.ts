@@ -55,7 +55,7 @@ export async function knownObjectsAmong(
 ): Promise<KnownObjects> {
   // The workload that a line names can be in such a file.
   for (const { code, severity, origin, message } of objects?.findings ?? [])
-    if (code === 'source.unreadable-file' && severity !== 'info')
+    if ((code === 'source.unreadable-file' || code === 'manifest.broken-document') && severity !== 'info')
       io.err(`warning: ${escapeControlCharacters(`${origin?.file}: ${message}`)}\n`)
   return knownObjectsIn(await buildQueryContext(io, flags, { objects }))
 }
