@@ -2,10 +2,11 @@
 
 import { printDay } from '#flows/instant'
 import type { Access } from '#policies/access/access'
-import { accessIn } from '#policies/access/access'
+import { accessIn, namespaceOfEnd, peerSideOf } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import { allowedBy, namespacesOfLine } from '#policies/access/access-line'
 import { accessOf } from '#policies/access/access-of'
+import { printAccess } from '#policies/access/access-text'
 import { containsPorts, within } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
@@ -24,12 +25,12 @@ import { connectionsOutside, setsOfItem } from '#policies/items/sets-of-item'
 import { namespacesOf } from '#policies/needs/need'
 import type { DecidedConnection, Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
-import type { NamespaceLines } from '#policies/store/permits'
+import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { joinLines, linesOfPermits } from '#policies/store/permits'
 import { namespacesInSubject } from '#policies/store/titled-ends'
 import { policiesInFiles } from '#policies/store/workspace'
 import type { LineEdit } from '#policies/write/line-edit'
-import { factsOfLines, subtractEdits } from '#policies/write/line-edit'
+import { editsOfKind, factsOfLines, subtractEdits } from '#policies/write/line-edit'
 import { editsOfConnections } from './connection-edits'
 import { linesOfDeniedNeed, linesOfDeniedSet, lineWithDenial } from './denial-lines'
 import type { ChosenItem } from './find-item'
@@ -42,7 +43,25 @@ export function closingEdits(assessment: ClusterAssessment, item: ChosenItem, is
   if ((item.offer ?? item.groups) !== undefined) return []
   const sets = item.kind === 'unused' ? [] : setsOfItem(assessment, item)
   const choice = { item, sets, isDenial: isDenial || item.deniedSet !== undefined }
-  return [...namespacesOfChoice(assessment, choice)].flatMap((name) => editsIn(viewOf(assessment, name), choice))
+  const namespaces = namespacesOfChoice(assessment, choice)
+  const edits = [...namespaces].flatMap((name) => editsIn(viewOf(assessment, name), choice))
+  return item.kind === 'unused' ? [...edits, ...editsAtOtherEnds(assessment, edits, namespaces)] : edits
+}
+
+/** Only one end of a line can count as unused, as when the other has no record. Half a line would be a conflict. */
+function editsAtOtherEnds(
+  assessment: ClusterAssessment,
+  edits: readonly LineEdit[],
+  edited: ReadonlySet<string>,
+): readonly LineEdit[] {
+  const ended = editsOfKind(edits, 'subtract').flatMap(({ permit, holes }) => (holes.includes(permit) ? permit : []))
+  return ended.flatMap((permit) => {
+    const namespace = namespaceOfEnd(permit[peerSideOf(permit)])
+    if (namespace === undefined || edited.has(namespace) || !isHeld(assessment, namespace)) return []
+    const isOtherHalf = (other: Permit): boolean =>
+      other.facts.id === permit.facts.id && printAccess(other) === printAccess(permit)
+    return subtractEdits(currentLinesOf(viewOf(assessment, namespace)).permits.filter(isOtherHalf))
+  })
 }
 
 /** Deletes the lines with these ids in every namespace that the files have. */
