@@ -95,7 +95,8 @@ function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: As
     )
   rejectUnknownMembers(given, removed)
   const ofStated = stated.flatMap((set) => allNeedsOfGroup(grouped, set))
-  const noted = noteGroups(grouped, chosen, ofStated)
+  const ofRemoved = removed.flatMap((set) => allNeedsOfGroup(given, set))
+  const noted = noteGroups(grouped, chosen, ofStated, idsForbiddenToGroup(given, ofRemoved))
   const between = assess(noted.workspace, given.judged)
   const ofRecord = permitsForNextMembers(between, stated)
   const ofNotes = permitsForGroupsOfNotes(between, ({ id }) => !ofRecord.some(({ facts }) => facts.id === id))
@@ -106,10 +107,10 @@ function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: As
   const written = followAcceptances(grouped, editedSince(grouped.workspace, completed.workspace), assess)
   const after = assess(written.workspace, given.judged)
   rejectBrokenGuarantees(grouped, after)
-  const ofRemoved = new Set(removed.flatMap((set) => allNeedsOfGroup(given, set)).map(({ key }) => key))
+  const removedKeys = new Set(ofRemoved.map(({ key }) => key))
   const cleared = removeDecisions(
     written.workspace,
-    endedWideAcceptances(after, ({ key }) => ofRemoved.has(key)),
+    endedWideAcceptances(after, ({ key }) => removedKeys.has(key)),
   )
   return editedSince(given.workspace, cleared.workspace)
 }
@@ -119,8 +120,16 @@ function namesGroupOf(sets: readonly LabeledPods[]): (facts: LineFacts) => boole
   return (facts) => groupsOfLine(facts).some((pods) => groups.some((group) => containsEnd(group, pods)))
 }
 
-/** Returns the files in which each line has the groups of its ends, whether or not its flows are in the record. */
-function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGroups, needs: readonly Need[]): Edited {
+/**
+ * Returns the files in which each line has the groups of its ends, whether or not its flows are in the record.
+ * `narrowed` has the ids of the lines that a denial has kept from a removed group.
+ */
+function noteGroups(
+  assessment: ClusterAssessment,
+  { stated, removed }: ChosenGroups,
+  needs: readonly Need[],
+  narrowed: ReadonlySet<string>,
+): Edited {
   const rescope = scopesOf(assessment, needs)
   const chosen = [...stated, ...removed].map(endOfLabeledPods)
   // A group that was only typed into the decisions, or deleted there, has an item of its own.
@@ -134,9 +143,7 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
     )
   const isOfOtherGroup = (facts: LineFacts): boolean =>
     facts.scope === undefined && groupsOfLine(facts).length > 0 && !namesChosen(facts)
-  const forbidden = new Set(
-    needs.filter((need) => assessment.whyMemberOnly(need) === 'forbidden').flatMap((need) => idsOfAccess(need)),
-  )
+  const forbidden = idsForbiddenToGroup(assessment, needs)
   const regroup = (stored: Permit): readonly Permit[] => {
     const fields = rescope(stored.facts)
     const permit = fields === undefined ? stored : { ...stored, facts: { ...stored.facts, ...fields } }
@@ -147,6 +154,9 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
     if (permit.facts.scope === 'group') return namesChosen(permit.facts) && namesRemoved(permit.facts) ? [] : [permit]
     const noted = withGroupsOfEnds(assessment, permit)
     if (namesChosen(noted.facts)) return [noted]
+    // Without the removed group, that denial no longer keeps the line from the group at its other end.
+    if (narrowed.has(noted.facts.id) && groupsOfLine(noted.facts).length > 0)
+      return [{ ...noted, facts: { ...noted.facts, scope: 'member' } }]
     return [namesChosen(permit.facts) ? withoutNewGroups(noted, permit.facts) : permit]
   }
   const edits = heldNamespacesOf(assessment).flatMap((namespace): readonly LineEdit[] => {
@@ -162,6 +172,11 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
     return [...ofPermits, ...ofDenials]
   })
   return writeEdits(assessment, edits)
+}
+
+/** Returns the ids of the lines of those needs that a denial or a guarantee forbids to their group. */
+function idsForbiddenToGroup({ whyMemberOnly }: ClusterAssessment, needs: readonly Need[]): ReadonlySet<string> {
+  return new Set(needs.filter((need) => whyMemberOnly(need) === 'forbidden').flatMap((need) => idsOfAccess(need)))
 }
 
 /** The removal of the group at one end must not widen a line to the group at its other end. */
