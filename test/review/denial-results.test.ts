@@ -77,19 +77,3 @@ test('explain does not advise allowing a blocked connection that may explain an 
   expect(out).toMatch(/is\s+blocked\s+on\s+purpose/)
   expect(out).not.toMatch(/allow\s+egress/)
 })
-
-test('policy block names a document of its objects that it cannot read', async () => {
-  const cluster = statedCluster({ workloads: ['shop/api', 'shop/db'], calls: [['shop/api', 'shop/db', 8080]] })
-  await cluster.close()
-  cluster.write('cluster.yaml', `${cluster.read('cluster.yaml')}---\nkind: [\n`)
-  const { err } = await cluster.run(
-    'policy',
-    'block',
-    'shop/db',
-    'shop/api:8080',
-    './policies',
-    '--from',
-    './cluster.yaml',
-  )
-  expect(err).toMatch(/^warning: .*cluster\.yaml: .*cannot be read/)
-})

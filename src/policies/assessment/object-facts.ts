@@ -26,6 +26,7 @@ import type { WorkloadLine } from '#policies/store/lines/workload-line'
 import { keyOfWorkload } from '#policies/store/lines/workload-line'
 import type { ClusterAssessment } from './assess-cluster'
 import { hasDnsOutside, selectsPod } from './assessed-access'
+import { brokenObjectsOf } from './broken-objects'
 import { isRunningCluster, showsPlatform } from './cluster-platform'
 import { findPods } from './find-pods'
 import { cutsOfPattern } from './stated-cuts'
@@ -56,6 +57,7 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
       isRunningCluster(assessment) || inventory.index.services.some(({ addresses }) => addresses.length > 0),
     hasMesh: () => meshOf(context.cluster) !== undefined,
     showsPlatform: () => showsPlatform(assessment),
+    brokenObjects: () => brokenObjectsOf(context),
   }
 }
 

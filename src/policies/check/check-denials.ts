@@ -74,7 +74,7 @@ export function leaksOfPattern(workspace: Workspace, pattern: Pattern): readonly
   )
 }
 
-function denialsOfPattern(workspace: Workspace, pattern: Pattern): readonly AccessLine[] {
+export function denialsOfPattern(workspace: Workspace, pattern: Pattern): readonly AccessLine[] {
   const [home] = compiledNamespacesOf(workspace, (name) =>
     podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, name)),
   )

@@ -27,6 +27,7 @@ import { checkWaysOfAllowed } from './check-ways'
 import { compareSource } from './compare-source'
 import { conflictsOfWorkloads } from './compare-workloads'
 import { findIdleLines } from './find-idle-lines'
+import { findUnread } from './find-unread'
 import type { CheckedFiles, ObjectFacts } from './known-ends'
 import { rejectBrokenFiles } from './reject-broken-files'
 import type { CheckResults, FilesClaim, FilesVerdict, LineNote, WrongEnd } from './verdict'
@@ -47,10 +48,12 @@ export function checkFiles(workspace: Workspace, claim: FilesClaim, objects?: Ob
     .map((namespace): LineNote => ({ kind: 'unfinished', namespace }))
   const conflicts = distinctValues(results.flatMap((one) => one.conflicts ?? []))
   const doubts = distinctValues(results.flatMap((one) => one.doubts ?? []))
+  const unread = findUnread(files, claim, namespaces)
   return {
-    status: conflicts.length > 0 ? 'not-ready' : doubts.length > 0 ? 'unknown' : 'ready',
+    status: conflicts.length > 0 ? 'not-ready' : doubts.length + unread.length > 0 ? 'unknown' : 'ready',
     conflicts,
     doubts,
+    unread,
     notes: distinctValues([...results.flatMap((one) => one.notes ?? []), ...unfinished]),
   }
 }

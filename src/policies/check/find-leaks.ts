@@ -52,6 +52,17 @@ export function findLeaks(
     : leaks
 }
 
+/** True if the policies of one end are certain to close all of the access, whatever those of the other end admit. */
+export function closesAlone(workspace: Workspace, access: Access, direction: Direction): boolean {
+  const subject = access[subjectSideOf({ direction })]
+  const namespace = namespaceOfEnd(subject) ?? ''
+  return (
+    workspace.has(namespace) &&
+    isolates(workspace, namespace, direction, subject) &&
+    admittingRulesOf(workspace, namespace, { ...access, direction }, () => false).length === 0
+  )
+}
+
 /** Each end can admit another part of a set, and then nothing passes both. */
 function joinRule(table: WorkloadTable, leak: Leak, { isCertain, ...added }: PossibleRule): readonly Leak[] {
   const [{ rule: other } = added] = leak.rules

@@ -1,6 +1,7 @@
 /** The input of the check: the files, and the questions that only the cluster's objects can answer. */
 
 import { undefinedOnError } from '#base/failure'
+import type { Prefix } from '#base/prefix'
 import type { KnownPod } from '#flows/directory'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { AccessEnd, SelectedPods } from '#policies/access/access'
@@ -9,7 +10,7 @@ import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
 import type { ServedPort } from '#policies/store/lines/served-ports'
 import type { WorkloadLine } from '#policies/store/lines/workload-line'
 import type { Workspace } from '#policies/store/workspace'
-import type { StillWorks, TypedConnection, WayFails } from './verdict'
+import type { StillWorks, TypedConnection, UnreadObject, WayFails } from './verdict'
 
 export type CheckedFiles = { readonly workspace: Workspace; readonly objects: ObjectFacts | undefined }
 
@@ -48,6 +49,21 @@ export type ObjectFacts = {
   readonly hasMesh: () => boolean
   /** False for manifests, which do not show the network plugin. */
   readonly showsPlatform: () => boolean
+  /** Returns the documents of the input that are not valid YAML, or not valid objects. */
+  readonly brokenObjects: () => readonly BrokenObject[]
+}
+
+/** What the text of a broken document still shows. Without a `namespace` or a `name`, it can have any. */
+export type BrokenObject = Pick<UnreadObject, 'message' | 'hint'> & {
+  /** A document without a kind can be each of these. */
+  readonly roles: readonly ('policy' | 'pods' | 'service' | 'namespace' | 'node')[]
+  readonly namespace: string | undefined
+  readonly name: string | undefined
+  /** True if it is certain to be a NetworkPolicy of Kubernetes, whose rules only allow. */
+  readonly isNetworkPolicy: boolean
+  /** True for a kind that a workload can create. */
+  readonly isOwned: boolean
+  readonly mayHaveAddressIn: (prefix: Prefix) => boolean
 }
 
 export type Reached =

@@ -24,7 +24,14 @@ export type FilesClaim =
       readonly former: Workspace
     }
 
-export type FilesVerdict = CheckResults & { readonly status: 'ready' | 'not-ready' | 'unknown' }
+export type FilesVerdict = CheckResults & {
+  readonly status: 'ready' | 'not-ready' | 'unknown'
+  /** Without a conflict, each makes the status `unknown`. */
+  readonly unread: readonly UnreadObject[]
+}
+
+/** The claim depends on an object whose document is broken. */
+export type UnreadObject = { readonly kind: 'unread'; readonly message: string; readonly hint: string }
 
 export type CheckResults = {
   /** Each makes the status `not-ready`. */

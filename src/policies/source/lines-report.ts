@@ -1,6 +1,13 @@
 /** The result of `policy compile`, `policy allow` and `policy block`, as one serializable value. */
 
-import type { FilesVerdict, LineDoubt, LineNote, RuleChanges, TypedConnection } from '#policies/check/verdict'
+import type {
+  FilesVerdict,
+  LineDoubt,
+  LineNote,
+  RuleChanges,
+  TypedConnection,
+  UnreadObject,
+} from '#policies/check/verdict'
 import { filesWithLostComments } from '#policies/print/own-notes'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -19,6 +26,7 @@ export type LinesReport = RuleChanges &
 
 export type LineWarning =
   | LineDoubt
+  | UnreadObject
   | LineNote
   | { readonly kind: 'inexpressible'; readonly policy: string; readonly place: string }
   /** A typed pattern had the name, the address or the port of a Service, or the address of a pod. */
@@ -45,10 +53,10 @@ export type LineWarning =
   | { readonly kind: 'converted'; readonly paths: readonly string[] }
 
 export function reportOf(
-  { status, conflicts, doubts, notes }: FilesVerdict,
+  { status, conflicts, doubts, unread, notes }: FilesVerdict,
   warnings: readonly LineWarning[],
 ): LinesReport {
-  return { ...emptyReport, status, conflicts, warnings: [...doubts, ...notes, ...warnings] }
+  return { ...emptyReport, status, conflicts, warnings: [...unread, ...doubts, ...notes, ...warnings] }
 }
 
 export const emptyReport: LinesReport = {

@@ -61,6 +61,7 @@ const warningLabels: Partial<Record<LineWarning['kind'], string>> = {
   resolved: 'Resolved',
   unchecked: 'Unchecked',
   possible: 'Unchecked',
+  unread: 'Unchecked',
   'selector-unchecked': 'Unchecked',
   'selector-unmatched': 'Unchecked',
 }
@@ -229,6 +230,8 @@ function wordWarning(
     case 'unchecked':
     case 'possible':
       return wordDoubt(warning)
+    case 'unread':
+      return [`${warning.message}. The result depends on it, so ${warning.hint}, and repeat the command.`]
     case 'inexpressible':
       return [`No line can express the rule of ${warning.policy} at ${warning.place}, so it stays.`]
     case 'inside-denial':

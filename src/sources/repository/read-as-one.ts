@@ -34,9 +34,12 @@ export async function readAsSingleUnit(directory: string, options: ReadOptions):
   const findings = [...(main?.text.findings ?? []), ...notesOfTemplateFiles(templates)]
   const objects = main?.text.value ?? []
   const namespace = findNamespace(objects)
-  // `check` reports such a file as an error. Here, it can hide any object.
+  // `check` reports such a file as an error. Here, it can hide any object, unless its text shows which.
+  const identified = new Set(main?.text.gaps?.map(({ origin }) => origin?.file))
   const unread = findings.flatMap(({ code, severity, origin }) =>
-    code === 'source.unreadable-file' && severity === 'error' && origin ? unparsableGap('', origin) : [],
+    code === 'source.unreadable-file' && severity === 'error' && origin && !identified.has(origin.file)
+      ? unparsableGap('', origin)
+      : [],
   )
   if (apart.length > 0) {
     const message = `the directory has tests, examples or several deployments of the same objects; used: ${namesOf(used)}; left out: ${namesOf(apart)}`

@@ -61,7 +61,10 @@ async function readAnew(path: string, { options, progress }: ManifestReader): Pr
     const isBroken = ({ code }: Finding): boolean => code === 'manifest.broken-document'
     if (placeholder.test(text) && (parsed.refusal !== undefined || parsed.findings.some(isBroken)))
       return { value: [], findings: templateNotes(text, path), templateGaps: gapsOfTemplate(text, path) }
-    if (parsed.refusal?.reason === 'broken') return unreadable(parsed.refusal.message, !mayAffectNetwork(text))
+    if (parsed.refusal?.reason === 'broken')
+      return mayAffectNetwork(text)
+        ? { ...unreadable(parsed.refusal.message), gaps: parsed.gaps ?? [] }
+        : unreadable(parsed.refusal.message, true)
     return {
       ...parsed,
       encodingProblem: encodingProblemOf(decoded),
