@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { joinWithLimit, pluralize } from '#base/text'
+import { showConnections } from '#network/policy/connection-text'
 import type { AbsentPeer } from '#policies/reach/find-absent-peers'
 import { doubtWords, unknownCauseWords } from '#policies/words/doubt-words'
 import { type Block, field } from '#policies/words/layout'
@@ -95,7 +96,7 @@ function layOutAbsentPeers(peers: readonly AbsentPeer[], column: 'CLIENT' | 'SER
     {
       kind: 'table',
       columns: [column, 'PORTS', 'RULE'],
-      rows: peers.map(({ peer, ports, rules }) => [peer, ports, joinWithLimit(rules, 2)]),
+      rows: peers.map(({ peer, ports, rules }) => [peer, showConnections(ports), joinWithLimit(rules, 2)]),
     },
   ]
 }
@@ -136,7 +137,11 @@ function verdictOf({ pattern, hops, paths, outsidePaths, isOnlyPossible, doubt, 
 
 function cellsOf(path: readonly ReachStep[]): readonly string[] {
   const last = path.at(-1)
-  return [path[0]?.from ?? '', last?.to ?? '', `${last?.ports ?? ''}${last?.way ? `, by ${last.way}` : ''}`]
+  return [
+    path[0]?.from ?? '',
+    last?.to ?? '',
+    `${showConnections(last?.ports ?? '')}${last?.way ? `, by ${last.way}` : ''}`,
+  ]
 }
 
 function stopsOf(path: readonly ReachStep[]): string {

@@ -55,8 +55,18 @@ export function hasUnknownPorts(connections: string): boolean {
   return connections.includes('unknown ')
 }
 
+/** Returns the text as a person reads it, with `*` for every port of a protocol. JSON and CSV keep the numbers, which programs parse. */
+export function showConnections(connections: string): string {
+  return connections.replaceAll(/\b1-65535\b/g, '*')
+}
+
+/** Returns the text for a sentence, or for a column of ports. */
+export function wordConnections(connections: string): string {
+  return showConnections(connections).replace(allConnectionsLabel, 'every port')
+}
+
 /** Describes a set of connections in prose, and replaces the keyword `partly` with a phrase. */
 export function describeConnections(connections: string): string {
   if (connections === `partly ${allConnectionsLabel}`) return 'denied, except between some pods'
-  return connections.replaceAll(/partly ([^;]+)/g, '$1 between some pods only')
+  return showConnections(connections).replaceAll(/partly ([^;]+)/g, '$1 between some pods only')
 }

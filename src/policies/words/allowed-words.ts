@@ -2,7 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
-import { allConnectionsLabel } from '#network/policy/connection-text'
+import { wordConnections } from '#network/policy/connection-text'
 import type { AllowedAccess, ClosedNamespace, UseEvidence } from '#policies/change/allowed-access'
 import { type Block, field } from './layout'
 import { counted, dayOf, printCount } from './phrases'
@@ -72,7 +72,7 @@ function rowsOf({ namespace, allowed }: ClosedNamespace): readonly (readonly str
     )
     const why = evidence === null ? 'not recorded, and not declared' : wordUseEvidence(evidence)
     const server = names.length === 0 ? servers : `${servers} (${joinWithLimit(names, 2)})`
-    return [namespace, clients, server, ports.replace(allConnectionsLabel, 'every port'), why]
+    return [namespace, clients, server, wordConnections(ports), why]
   })
 }
 

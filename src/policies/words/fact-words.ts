@@ -3,6 +3,7 @@
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, printBytes } from '#base/text'
 import type { Period } from '#flows/directory'
+import { wordConnections } from '#network/policy/connection-text'
 import type { AppliedDifference } from '#policies/assessment/denied-today'
 import type { AddressesFact, BlockedFact, Fact, RecordedTraffic } from '#policies/items/facts'
 import type { Irregularity } from '#policies/needs/routine'
@@ -143,7 +144,9 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
       ]
     case 'rule-against-guarantee':
       return [
-        note(`a rule is not offered, because it would let ${fact.client} reach ${fact.server} on ${fact.ports}`),
+        note(
+          `a rule is not offered, because it would let ${fact.client} reach ${fact.server} on ${wordConnections(fact.ports)}`,
+        ),
         {
           ...note(`that needs --except for the guarantee: never ${fact.guarantee}`),
           withoutFlags: `that needs an exception to the guarantee: never ${fact.guarantee}`,

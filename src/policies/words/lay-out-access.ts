@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
+import { showConnections } from '#network/policy/connection-text'
 import type { ClosedNamespace } from '#policies/change/allowed-access'
 import type { FoldedAccess } from '#policies/change/fold-access'
 import type { Block } from './layout'
@@ -16,7 +17,7 @@ export function wordUnexplained(access: readonly FoldedAccess[]): readonly strin
       same.map(({ src }) => wordEnd(src)),
       3,
     )
-    return `${clients} → ${wordEnd(dst)} (${after}), without a recorded or declared connection`
+    return `${clients} → ${wordEnd(dst)} (${showConnections(after ?? '')}), without a recorded or declared connection`
   })
 }
 
@@ -46,7 +47,8 @@ export function layOutAccess(
       ({ src, dst, before, after, lastUsed, awaitsDeletion }) => [
         wordEnd(src),
         wordEnd(dst),
-        [before, after].filter(Boolean).join(' → ') + (awaitsDeletion ? ' (once the policy is deleted)' : ''),
+        showConnections([before, after].filter(Boolean).join(' → ')) +
+          (awaitsDeletion ? ' (once the policy is deleted)' : ''),
         ...(lastUse === undefined ? [] : [lastUsed === undefined ? 'not recorded' : dayOf(lastUsed)]),
       ],
     )

@@ -2,7 +2,7 @@
 
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
-import { allConnectionsLabel } from '#network/policy/connection-text'
+import { wordConnections } from '#network/policy/connection-text'
 import type { ChangedPatterns } from '#policies/change/changed-patterns'
 import type { GuaranteeUnknown } from '#policies/items/codes/guarantee-unknown'
 import type { ExampleConnection, GuaranteeViolated } from '#policies/items/codes/guarantee-violated'
@@ -21,10 +21,7 @@ import { withReason } from './summary-words'
 const line = (label: string, text: string): FactLine => ({ label, text })
 
 export function wordExample({ client, server, ports, way }: ExampleConnection): FactLine {
-  return line(
-    'Example',
-    `${client} → ${server}, on ${ports === allConnectionsLabel ? 'every port' : ports}${way ? `, by ${way}` : ''}`,
-  )
+  return line('Example', `${client} → ${server}, on ${wordConnections(ports)}${way ? `, by ${way}` : ''}`)
 }
 
 function wordPlaces(places: readonly string[], reason: string | null = null): FactLine {

@@ -3,7 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
-import { allConnectionsLabel } from '#network/policy/connection-text'
+import { allConnectionsLabel, showConnections } from '#network/policy/connection-text'
 import type { PairChange, PairChanges } from '#policies/apply/compare-access'
 import type { ApplyRefusal } from '#policies/apply/find-refusals'
 import type { OpenTrial } from '#policies/apply/list-open-trials'
@@ -74,7 +74,7 @@ function wordPairs({ count, listed }: PairChanges, { isWide }: RolloutLayout): r
 }
 
 function wordPair({ client, server, ports }: PairChange): string {
-  return `${client} → ${server}${ports === allConnectionsLabel ? '' : ` (${ports})`}`
+  return `${client} → ${server}${ports === allConnectionsLabel ? '' : ` (${showConnections(ports)})`}`
 }
 
 function wordDeployed(changes: readonly ReportedChange[], layout: RolloutLayout): readonly string[] {

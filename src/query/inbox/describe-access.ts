@@ -3,7 +3,7 @@
 import { compareText } from '#base/text'
 import { QueryError } from '#diagnosis/context/query-error'
 import { type Instant, printDay } from '#flows/instant'
-import { allConnectionsLabel, printConnections } from '#network/policy/connection-text'
+import { printConnections, wordConnections } from '#network/policy/connection-text'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { teamOf } from '#policies/items/teams'
@@ -116,7 +116,7 @@ function describeSide(setting: SideSetting): AccessSide {
       workload: step.ends[side].owner?.key ?? null,
       through: isDirect ? null : titleAt(inventory, step, inner),
       title: `${step.from} → ${step.to}`,
-      ports: printConnections(step.ports).replace(allConnectionsLabel, 'every port'),
+      ports: wordConnections(printConnections(step.ports)),
       use: needs === undefined ? 'unknown' : isUsed ? 'used' : 'unused',
       isUncertain: step.ports.allowed.size === 0,
       facts: [wordUse(needs), ...wordRules(setting, step, 'egress'), ...wordRules(setting, step, 'ingress')],

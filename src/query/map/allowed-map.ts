@@ -6,7 +6,7 @@ import { joinWithLimit } from '#base/text'
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
 import { contextWithEnforcedPolicies, unenforcedFindings } from '#diagnosis/context/platform/enforcement'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
-import { allConnectionsLabel } from '#network/policy/connection-text'
+import { allConnectionsLabel, showConnections } from '#network/policy/connection-text'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { ExternalEndpoint, MatrixEndpoint } from '#network/policy/matrix/matrix'
 import type { AccessPort } from '#policies/access/access'
@@ -179,7 +179,7 @@ function parseConnections(conn: string): readonly Ports[] {
       const includes = (port: string): boolean =>
         port.endsWith(`/${protocol}`) && Number.parseInt(port, 10) >= low && Number.parseInt(port, 10) <= high
       return {
-        label: `${range}/${protocol}`,
+        label: `${showConnections(range)}/${protocol}`,
         range: { kind: 'numbers', protocol, from: low, to: high },
         isCertain,
         includes,

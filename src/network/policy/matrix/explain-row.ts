@@ -12,7 +12,13 @@ import type { PolicyReason } from '#network/policy/evaluate/result'
 import { type DirectionEndpoints, selectRules } from '#network/policy/evaluate/select-rules'
 import type { ProtocolAndPort } from '#network/policy/evaluate/semantics'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { allConnectionsLabel, type MatrixProtocol, matrixProtocols, portRangesOfProtocol } from '../connection-text'
+import {
+  allConnectionsLabel,
+  type MatrixProtocol,
+  matrixProtocols,
+  portRangesOfProtocol,
+  showConnections,
+} from '../connection-text'
 import { connectionsBetween } from './class-connections'
 import type { MatrixEndpoint, MatrixRow, ServiceEndpoint, WorkloadEndpoint } from './matrix'
 
@@ -81,7 +87,7 @@ function bothEnds(policyIndex: PolicyIndex, { source, target }: Ends, family: Fa
 function printGroup(ports: ReadonlyMap<MatrixProtocol, readonly string[]>): string {
   const isWhole = matrixProtocols.every((protocol) => ports.get(protocol)?.join() === '1-65535')
   if (isWhole) return allConnectionsLabel
-  return [...ports].map(([protocol, texts]) => `${protocol} ${texts.join(',')}`).join('; ')
+  return showConnections([...ports].map(([protocol, texts]) => `${protocol} ${texts.join(',')}`).join('; '))
 }
 
 type RangeSegment = {

@@ -2,6 +2,7 @@
 import { printCsvCells } from '#base/csv'
 import { escapeMarkdown } from '#base/markdown'
 import { compareText, escapeControlCharacters, printLines } from '#base/text'
+import { showConnections } from '#network/policy/connection-text'
 import type { MatrixChange } from './diff-matrices'
 import type { MatrixEndpoint, MatrixRow } from './matrix'
 
@@ -9,7 +10,7 @@ export type MatrixTextRow = { readonly src: string; readonly dst: string; readon
 
 /** Prints a row such as `shop/web[Deployment] => shop/db[StatefulSet] : TCP 5432`. */
 export function printRow({ src, dst, conn }: MatrixRow): string {
-  return escapeControlCharacters(`${src.name} => ${dst.name} : ${conn}`)
+  return escapeControlCharacters(`${src.name} => ${dst.name} : ${showConnections(conn)}`)
 }
 
 export function printCsvRow({ src, dst, conn }: MatrixRow): string {
@@ -17,7 +18,7 @@ export function printCsvRow({ src, dst, conn }: MatrixRow): string {
 }
 
 export function printMarkdownRow({ src, dst, conn }: MatrixRow): string {
-  return `| ${[src.name, dst.name, conn].map(escapeMarkdown).join(' | ')} |`
+  return `| ${[src.name, dst.name, showConnections(conn)].map(escapeMarkdown).join(' | ')} |`
 }
 
 /** Draws one box per namespace. External ranges and hypothetical pods are outside the boxes. */
@@ -43,7 +44,9 @@ export function printMatrixDot(rows: readonly MatrixRow[]): string {
       '  }',
     ]),
     ...others.map(({ name, kind }) => `  ${quote(name)} [shape=${kind === 'outside' ? 'ellipse' : 'note'}]`),
-    ...rows.map(({ src, dst, conn }) => `  ${quote(src.name)} -> ${quote(dst.name)} [label=${quote(conn)}]`),
+    ...rows.map(
+      ({ src, dst, conn }) => `  ${quote(src.name)} -> ${quote(dst.name)} [label=${quote(showConnections(conn))}]`,
+    ),
     '}',
   ])
 }
@@ -59,7 +62,7 @@ export function printDiffText(changes: readonly MatrixChange[]): string {
   return printLines(
     changes.map(({ change, src, dst, before, after }) =>
       escapeControlCharacters(
-        `${signs[change]} ${src} => ${dst} : ${[before, after].filter((one) => one !== undefined).join(' -> ')}`,
+        `${signs[change]} ${src} => ${dst} : ${showConnections([before, after].filter((one) => one !== undefined).join(' -> '))}`,
       ),
     ),
   )
@@ -71,7 +74,13 @@ export function printDiffCsv(changes: readonly MatrixChange[]): string {
 }
 
 export function printDiffMarkdown(changes: readonly MatrixChange[]): string {
-  const rows = changes.map(({ change, src, dst, before = '', after = '' }) => [change, src, dst, before, after])
+  const rows = changes.map(({ change, src, dst, before = '', after = '' }) => [
+    change,
+    src,
+    dst,
+    showConnections(before),
+    showConnections(after),
+  ])
   const lines = rows.map((row) => `| ${row.map(escapeMarkdown).join(' | ')} |`)
   return printLines(['| change | src | dst | before | after |', '|---|---|---|---|---|', ...lines])
 }

@@ -1,6 +1,6 @@
 /** The rows for the peers of a workload's rules that select no present pod. */
 
-import { allConnectionsLabel } from '#network/policy/connection-text'
+import { wordConnections } from '#network/policy/connection-text'
 import { findAbsentPeers } from '#policies/reach/find-absent-peers'
 import type { AccessRow, RowSetting } from './access-row'
 
@@ -10,7 +10,7 @@ export function listAbsentPeers({ population, owner, side }: RowSetting): readon
     state: 'allowed',
     peer,
     workload: null,
-    ports: ports === allConnectionsLabel ? 'every port' : ports,
+    ports: wordConnections(ports),
     why: [
       'No such pod is in the input. A new one would have this access, if its own policies allow that.',
       ...rules.map((rule) => `Admitted by ${rule}.`),

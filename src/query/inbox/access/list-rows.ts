@@ -4,7 +4,7 @@ import { undefinedOnError } from '#base/failure'
 import { groupBy } from '#base/group-by'
 import { compareText, joinWithLimit } from '#base/text'
 import { printDay } from '#flows/instant'
-import { allConnectionsLabel, printConnections } from '#network/policy/connection-text'
+import { printConnections, wordConnections } from '#network/policy/connection-text'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import { namespaceOfEnd } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
@@ -253,7 +253,7 @@ function isEveryPort(ports: PortRanges): boolean {
 }
 
 export function wordPorts(allowed: PortRanges): string {
-  return printConnections({ allowed, unknown: new Map() }).replace(allConnectionsLabel, 'every port')
+  return wordConnections(printConnections({ allowed, unknown: new Map() }))
 }
 
 const maxDeclarations = 3
