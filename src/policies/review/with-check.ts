@@ -13,6 +13,7 @@ import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { hasStoredLines, storeOf } from '#policies/store/workspace'
 import type { Outcome } from './close-namespaces'
+import { foldUncompiled } from './fold-uncompiled'
 
 type CheckSetting = {
   /** With it, the other namespaces of the workspace are just the ends of its connections. */
@@ -36,11 +37,11 @@ export function withCheck(given: Workspace, setting: CheckSetting, review: () =>
   const { conflicts, doubts } = checkFiles(edited.workspace, claim, objectFactsOf(assessment))
   const namespaces = claimed.length > 0 ? claimed : [...given.keys()]
   const hasRunningObjects = assessment.context.hasObjects && isRunningCluster(assessment)
+  const ofConflicts = conflictItems(distinctValues([...conflicts, ...ofAbsent]), namespaces, items)
   return {
     ...outcome,
     items: [
-      ...items,
-      ...conflictItems(distinctValues([...conflicts, ...ofAbsent]), namespaces, items),
+      ...foldUncompiled(assessment.decisions, items, ofConflicts),
       ...uncheckedItems(doubts, namespaces, hasRunningObjects),
     ],
   }

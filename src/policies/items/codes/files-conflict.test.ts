@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { closedSource, ofShop } from '../../../../test/support/closed-source'
 
@@ -14,4 +15,14 @@ test('a typed line without its rules fails the review, until it is compiled', as
   expect((await shop.print()).out).toMatch(/No line allows shop\/mail → shop\/api:8080 any more.*policy compile/s)
   await shop.compile()
   expect((await shop.review()).codes).not.toContain('files-conflict')
+})
+
+test('a deleted policy is one item, which also fails the namespace of its client', async () => {
+  const shop = await closedSource()
+  rmSync(shop.path('policies/pay/pay.gateway-deployment.networkpolicy.yaml'))
+  const { code, items, namespaces } = await shop.review()
+  expect([code, items.map((item) => item.code)]).toEqual([1, ['files-conflict']])
+  expect(namespaces.map(({ status }) => status)).toEqual(['not-ready', 'not-ready'])
+  await shop.compile()
+  expect(await shop.review()).toMatchObject({ code: 0, items: [] })
 })
