@@ -11,6 +11,7 @@ import type { Cluster } from '#objects/model/cluster'
 import type { Pod } from '#objects/model/pod'
 import { directions } from '#policies/access/access'
 import { subtractPorts, unitePorts } from '#policies/patterns/port-sets'
+import type { DecidedConnection } from '#policies/store/decisions'
 import {
   addressesSeenBy,
   endOfPods,
@@ -24,7 +25,7 @@ import {
 
 export type PairChange = { readonly client: string; readonly server: string; readonly ports: string }
 
-/** `listed` has the first pairs. */
+/** `listed` has the first pairs. Those of a denial lead, because a person denies a call that has happened. */
 export type PairChanges = { readonly count: number; readonly listed: readonly PairChange[] }
 
 /** One version denies it only at the client, and the other only at the server. */
@@ -46,13 +47,14 @@ export function compareAccess(
   versions: readonly [before: PolicyIndex, after: PolicyIndex],
   changed: ReadonlySet<string>,
   awaited: readonly Pod[],
+  denials: readonly DecidedConnection[],
 ): AccessComparison {
   const awaitedEnds = awaited.map((pod) => endOfPods(`${pod.meta.namespace}/${pod.meta.name}`, [pod], versions))
   const workloads = [...knownWorkloads(cluster, versions), ...awaitedEnds]
   const affectedIn = (direction: Direction): ReadonlySet<KnownEnd> =>
     new Set(workloads.filter((end) => hasOneOf(policiesOfEnd(versions, end, direction), changed)))
   const affected = { ingress: affectedIn('ingress'), egress: affectedIn('egress') }
-  const { add, result } = collectPairs(versions, new Set(awaitedEnds))
+  const { add, result } = collectPairs(versions, new Set(awaitedEnds), matchDenials(denials, workloads))
   for (const client of workloads) {
     const isAffected = affected.egress.has(client)
     for (const server of isAffected ? workloads : affected.ingress) add(client, server)
@@ -66,10 +68,21 @@ export function compareAccess(
   return result()
 }
 
+type PairTest = (client: KnownEnd, server: KnownEnd) => boolean
+
+/** An end of a denial that is not a workload stands for every outside address. That affects only the order of a list. */
+function matchDenials(denials: readonly DecidedConnection[], workloads: readonly KnownEnd[]): PairTest {
+  const names = new Set(workloads.map(({ name }) => name))
+  const keyOf = (...ends: readonly string[]): string => ends.map((end) => (names.has(end) ? end : 'outside')).join(' ')
+  const denied = new Set(denials.map(({ source, target }) => keyOf(source, target)))
+  return (client, server) => denied.size > 0 && denied.has(keyOf(client.name, server.name))
+}
+
 type Collector = { readonly add: (client: KnownEnd, server: KnownEnd) => void; readonly result: () => AccessComparison }
 
-function collectPairs(versions: readonly PolicyIndex[], awaited: ReadonlySet<KnownEnd>): Collector {
+function collectPairs(versions: readonly PolicyIndex[], awaited: ReadonlySet<KnownEnd>, isDenied: PairTest): Collector {
   const lists = { opens: { count: 0, listed: [] as PairChange[] }, closes: { count: 0, listed: [] as PairChange[] } }
+  const denied: PairChange[] = []
   const crossed: CrossedPair[] = []
   const closing = new Set<string>()
   const outcomes = new Map<string, PortChanges>()
@@ -90,8 +103,10 @@ function collectPairs(versions: readonly PolicyIndex[], awaited: ReadonlySet<Kno
     const isAwaited = awaited.has(client) || awaited.has(server)
     for (const name of isAwaited ? (['opens'] as const) : (['opens', 'closes'] as const)) {
       const ports = found.map((outcome) => outcome[name]).reduce(unitePorts)
-      if (ports.size > 0 && client !== server && lists[name].count++ < maxListedPairs)
-        lists[name].listed.push(pairWith(ports))
+      if (ports.size === 0 || client === server) continue
+      lists[name].count++
+      const listed = name === 'closes' && isDenied(client, server) ? denied : lists[name].listed
+      if (listed.length < maxListedPairs) listed.push(pairWith(ports))
     }
     if (isAwaited) return
     const namespaces = { ingress: server.namespace, egress: client.namespace }
@@ -103,7 +118,12 @@ function collectPairs(versions: readonly PolicyIndex[], awaited: ReadonlySet<Kno
         crossed.push({ ...pairWith(crossesAt[direction]), closingNamespace: namespaces[direction], openingNamespace })
       }
   }
-  return { add, result: () => ({ ...lists, crossed, closingNamespaces: [...closing].sort() }) }
+
+  function result(): AccessComparison {
+    const closes = { ...lists.closes, listed: [...denied, ...lists.closes.listed].slice(0, maxListedPairs) }
+    return { opens: lists.opens, closes, crossed, closingNamespaces: [...closing].sort() }
+  }
+  return { add, result }
 }
 
 type PortChanges = Readonly<Record<'opens' | 'closes', PortRanges>> & {

@@ -40,6 +40,15 @@ describe('steps', () => {
     })
   })
 
+  test('the pairs that a person has denied lead the list of what closes', () => {
+    const copy = 'deny 548c4bc7 shop/web → shop/db:80\n'
+    const carrier = withMetadata(deny, { annotations: { 'portolan.dev/decisions': copy } })
+    const [plain, decided] = [deny, carrier].map((policy) => planFor(pods, [], [policy, api]).access.closes)
+    expect(decided.listed[0]).toMatchObject({ client: 'shop/web', server: 'shop/db' })
+    expect(decided.listed[0]).not.toEqual(plain.listed[0])
+    expect([decided.count, new Set(decided.listed)]).toEqual([plain.count, new Set(plain.listed)])
+  })
+
   test('a new rule is one step without a bridge', () => {
     const rollout = planFor(pods, closed, [api, networkPolicy('db', admitting('db', 'api', 'web')), deny])
     expect(stepsOf(rollout)).toEqual([['update db']])

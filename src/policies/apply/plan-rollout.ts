@@ -4,6 +4,7 @@ import { memoize } from '#base/memoize'
 import { type Context, createContext, withPolicyEngineOf } from '#diagnosis/context/context'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import type { Cluster } from '#objects/model/cluster'
+import { copiesOf } from '#policies/store/copied-decisions'
 import { awaitedPodsOf } from './awaited-pods'
 import { isOnTrial } from './build-bridge'
 import { type AccessComparison, compareAccess, type PairChange, type PairChanges } from './compare-access'
@@ -51,10 +52,17 @@ export function planRollout(context: Context, applied: readonly PolicyObject[], 
     const engine = withPolicyEngineOf(context, contextAfter(after))
     return preparedPoliciesOf({ ...engine, cluster: state }).base
   })
+  const denials = [...copiesOf(after).values()].flatMap(({ decisions }) => decisions.denials)
   const compared =
     changed.size === 0
       ? sameAccess
-      : compareAccess(cluster, [indexOf(cluster), indexOf(after)], changed, awaitedPodsOf(cluster, request.workloads))
+      : compareAccess(
+          cluster,
+          [indexOf(cluster), indexOf(after)],
+          changed,
+          awaitedPodsOf(cluster, request.workloads),
+          denials,
+        )
   const access = {
     ...compared,
     opens: withPairs(compared.opens, namedPairsBeyond(cluster, coming, applied)),

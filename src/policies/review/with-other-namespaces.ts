@@ -26,7 +26,7 @@ export function withOtherNamespaces(
   const { context } = outcome.assessment
   const before = reviewedPoliciesOf({ ...context, cluster })
   const after = reviewedPoliciesOf({ ...context, cluster: { ...cluster, ...Object.fromEntries(joined) } })
-  const { closingNamespaces } = compareAccess(cluster, [before, after], new Set(policies), [])
+  const { closingNamespaces } = compareAccess(cluster, [before, after], new Set(policies), [], [])
   const others = closingNamespaces.filter((name) => name !== namespace)
   return { ...outcome, items: [...outcome.items, ...unjudgedItems(namespace, policies, others)] }
 }
