@@ -233,7 +233,7 @@ function unjudgedRules(
 
 function shortness(assessed: Pick<Assessed, 'period'>, length: Period | undefined): readonly string[] {
   if (length === undefined || length.until - length.from >= weekMicros) return []
-  const usual = isTooShort(assessed) ? ', and it is too short to tell what is usual' : ''
+  const usual = isTooShort(assessed) ? ', and it is too short to show whether an undeclared call recurs' : ''
   return [`the record covers ${printLength(length)}, so weekly and rarer connections can be missing${usual}`]
 }
 
