@@ -33,6 +33,7 @@ import { cutsOfPattern } from './stated-cuts'
 
 export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
   const { inventory, context } = assessment
+  const hasMesh = (): boolean => meshOf(context.cluster) !== undefined
   return {
     knowsEnds: (pattern) => knowsEnds(assessment, pattern),
     cutsOf: (pattern) => cutsOfPattern(assessment, pattern),
@@ -55,7 +56,8 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
     isRunning: () => isRunningCluster(assessment),
     showsAddresses: () =>
       isRunningCluster(assessment) || inventory.index.services.some(({ addresses }) => addresses.length > 0),
-    hasMesh: () => meshOf(context.cluster) !== undefined,
+    hasMesh,
+    translatesCalls: () => hasMesh() || assessment.policyIndex.semantics.view?.seesClusterIps === true,
     showsPlatform: () => showsPlatform(assessment),
     brokenObjects: () => brokenObjectsOf(context),
   }

@@ -23,6 +23,7 @@ import { conflictsOfInheritedRules } from './check-inherited-rules'
 import { checkOtherEnds } from './check-other-ends'
 import { checkRenamed } from './check-renamed'
 import { conflictsOfRules } from './check-rules'
+import { conflictsOfStated, translatedLinesOf } from './check-stated'
 import { checkWaysOfAllowed } from './check-ways'
 import { compareSource } from './compare-source'
 import { conflictsOfWorkloads } from './compare-workloads'
@@ -76,14 +77,20 @@ function checkDirectory(
   const ofOutsideClients = knownDecisions(workspace).patterns.flatMap(({ id, pattern }) =>
     stated.has(id) && !isPods(pattern.client) ? pattern : [],
   )
+  const ofRules = conflictsOfRules(workspace, compared)
+  // A line that lacks its rules is denied for that reason, which is named once.
+  const compiled = namespaces.filter((name) => !ofRules.some(({ namespace }) => namespace === name))
   return [
-    { conflicts: conflictsOfRules(workspace, compared) },
+    { conflicts: ofRules },
     { conflicts: conflictsOfInheritedRules(workspace, namespaces) },
     checkGuarantees(files, namespaces),
     { conflicts: wrongEndsOfGuarantees(files).filter((one) => concerns(one, namespaces)) },
     { conflicts: conflictsOfWorkloads(files, namespaces) },
     { conflicts: conflictsOfDns(files, namespaces) },
     ...checkOtherEnds(files, permits),
+    ...translatedLinesOf(files, permits).map(({ pattern }) => ({
+      conflicts: conflictsOfStated(files, pattern, compiled),
+    })),
     checkEndsOfLines(files, namespaces),
     ...ofOutsideClients.map((pattern) => ({ conflicts: checkWaysOfAllowed(files, pattern).conflicts ?? [] })),
     checkDenials(files, namespaces),

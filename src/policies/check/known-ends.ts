@@ -47,6 +47,8 @@ export type ObjectFacts = {
   /** True if the objects have the addresses of the pods or of the Services. */
   readonly showsAddresses: () => boolean
   readonly hasMesh: () => boolean
+  /** True if policies can see another address or port than a line has: that of a tunnel, or a ClusterIP. */
+  readonly translatesCalls: () => boolean
   /** False for manifests, which do not show the network plugin. */
   readonly showsPlatform: () => boolean
   /** Returns the documents of the input that are not valid YAML, or not valid objects. */

@@ -57,8 +57,14 @@ export function allowLines(
     })),
   )
   const typed = withRow(cleared, lacking, rowOfPattern('allow', pattern, fieldsOf({ reason })), setting)
+  // The platform can need more for a line than when it was stated, as after its pods have joined a mesh.
+  const stating = namespaces.filter(
+    (namespace) =>
+      lacking.includes(namespace) ||
+      convertedNamespaceOf(typed, namespace).lines.permits.some(({ facts }) => facts.id === stated.id),
+  )
   const needed =
-    lacking.length === 0 ? [] : furtherPermitsOf(typed, { ...stated, places: [stated.text] }, lacking, setting)
+    stating.length === 0 ? [] : furtherPermitsOf(typed, { ...stated, places: [stated.text] }, stating, setting)
   const further = groupBy(needed, (permit) => namespaceOfPermit(permit))
   const isLifted = liftingTest(typed, pattern)
   const decide = (facts: LineFacts): Partial<LineFacts> | undefined => {

@@ -3,8 +3,10 @@
 import { distinctValues } from '#base/distinct-values'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { once } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import { directions } from '#policies/access/access'
+import { conflictsOfStated, translatedLinesOf } from '#policies/check/check-stated'
 import type { ComparedNamespace } from '#policies/check/compare-source'
 import { compareNamespace, compareSource, describeDifferences } from '#policies/check/compare-source'
 import { placeOfRule } from '#policies/check/find-leaks'
@@ -13,7 +15,7 @@ import { firstWave, replaceWave, waveOf } from '#policies/print/sync-wave'
 import type { LineComparison } from '#policies/reconcile/compare-lines'
 import { hasRuleDifferences } from '#policies/reconcile/compare-lines'
 import type { Edits } from '#policies/reconcile/edit-policy'
-import { editDecisions } from '#policies/reconcile/edit-workspace'
+import { editDecisions, editPolicies } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { hasOwnDefaultDeny } from '#policies/reconcile/namespace-state'
 import { isPatternStated, knownDecisions } from '#policies/reconcile/settle-lines'
@@ -96,23 +98,31 @@ function typedDenialsOf(workspace: Workspace): readonly Pattern[] {
     .flatMap(({ row }) => (row.verb === 'deny' && !row.fields.has('date') ? patternsOfRow(row) : []))
 }
 
-/** Adds the rules that the platform needs for the typed patterns, which it also returns. */
+/** Adds the rules that the platform needs for the typed patterns, which it also returns, and for those that it has come to deny. */
 function withPlatformRules(
   workspace: Workspace,
   compared: readonly ComparedNamespace[],
   setting: LinesSetting,
 ): { readonly compared: readonly ComparedNamespace[]; readonly patterns: readonly Pattern[] } {
-  const lacking = compared.flatMap(({ line, comparison }) =>
-    comparison.missing
-      .flatMap(({ permits }) => permits)
-      .flatMap(({ facts }) => (facts.by === 'pattern' ? { facts, namespace: line.name } : [])),
-  )
+  const closed = once(() => withDefaultDenies(workspace, compared))
+  const files = { workspace, objects: setting.objects?.(workspace) }
+  const lacking = compared.flatMap(({ line, lines, comparison }) => {
+    const denied = new Set(
+      translatedLinesOf(files, lines.permits).flatMap(({ id, pattern }) =>
+        conflictsOfStated(files, pattern, [line.name]).length > 0 ? id : [],
+      ),
+    )
+    return [
+      ...comparison.missing.flatMap(({ permits }) => permits),
+      ...lines.permits.filter(({ facts }) => denied.has(facts.id)),
+    ].flatMap(({ facts }) => (facts.by === 'pattern' ? { facts, namespace: line.name } : []))
+  })
   const checked = [...groupBy(lacking, ({ facts }) => facts.id)].flatMap(([id, same]) => {
     const [{ facts }] = same
     const stated = patternWithId(knownDecisions(workspace), id)
     if (stated === undefined) return []
     const namespaces = [...new Set(same.map(({ namespace }) => namespace))]
-    const permits = furtherPermitsOf(workspace, { ...stated, places: [facts.place ?? ''] }, namespaces, setting)
+    const permits = furtherPermitsOf(closed(), { ...stated, places: [facts.place ?? ''] }, namespaces, setting)
     return {
       pattern: stated.pattern,
       permits: withFacts(permits, (own) => ({ ...own, date: facts.date, place: facts.place })),
@@ -131,6 +141,18 @@ function withPlatformRules(
     }),
     patterns: checked.map(({ pattern }) => pattern),
   }
+}
+
+/** Only an end that denies a call shows which packets its rule needs, so the objects are asked about the closed namespaces. */
+function withDefaultDenies(workspace: Workspace, compared: readonly ComparedNamespace[]): Workspace {
+  const closing = new Map(
+    compared.filter((one) => one.comparison.unclosed.length > 0).map((one) => [one.line.name, one]),
+  )
+  if (closing.size === 0) return workspace
+  return editPolicies(workspace, closing.keys(), ({ namespace }, edits) => {
+    const one = closing.get(namespace)
+    if (one !== undefined) writeOf(one).edit(one.target, edits)
+  }).workspace
 }
 
 /** `kubectl apply` deletes nothing, so no command deletes a default deny. */

@@ -1,0 +1,45 @@
+/** A typed line works where policies see another port or address than it has. The simulation's evaluator gives the verdicts. */
+import { describe, expect, test } from 'vitest'
+import { withMesh } from '../simulation/mesh'
+import type { World } from '../simulation/world'
+import { call, recordShop, shop } from '../support/made-up-shop'
+
+const lines = 'namespace shop\nallow shop/web -> shop/api:8080\n'
+const typed = call('shop/web', 'shop/api', 8080)
+const worlds: Record<string, World> = {
+  'an ambient mesh': withMesh(shop, { kind: 'ambient', namespaces: ['shop', 'edge'] }),
+  'a mesh with a waypoint': withMesh(shop, { kind: 'waypoint', namespaces: ['shop', 'edge'] }),
+  Linkerd: withMesh(shop, { kind: 'linkerd', namespaces: ['shop', 'edge'] }),
+}
+
+describe.each(Object.entries(worlds))('in %s', (_name, world) => {
+  function typedShop() {
+    const { session, works } = recordShop(world)
+    session.write('policies/portolan-access.txt', lines)
+    session.write('plain.json', recordShop(shop).session.read('objects.json'))
+    const run = async (objects: string, ...words: string[]) =>
+      (await session.run('policy', ...words, './policies', '--from', objects)).code
+    return { run, works }
+  }
+
+  test('the compile that first closes a namespace writes the rules for the packets of a line', async () => {
+    const { run, works } = typedShop()
+    expect(await run('./objects.json', 'compile')).toBe(0)
+    expect(works(typed)).toBe(true)
+    expect(works(call('shop/scraper', 'shop/api', 8080))).toBe(false)
+    expect(await run('./objects.json', 'compile', '--check')).toBe(0)
+  })
+
+  test.each([[['compile']], [['allow', 'shop/web', 'shop/api:8080']]])(
+    'a line from before the mesh fails the check, until %j',
+    async (repair) => {
+      const { run, works } = typedShop()
+      expect(await run('./plain.json', 'compile')).toBe(0)
+      expect(works(typed)).toBe(false)
+      expect([await run('./objects.json', 'compile', '--check'), await run('./objects.json', 'print')]).toEqual([1, 1])
+      expect(await run('./objects.json', ...repair)).toBe(0)
+      expect(works(typed)).toBe(true)
+      expect(await run('./objects.json', 'compile', '--check')).toBe(0)
+    },
+  )
+})
