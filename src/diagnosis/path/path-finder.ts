@@ -53,6 +53,11 @@ export function ciliumPathFinder(context: Context, { state: given = [], devices 
       const state = createCiliumState(environment.ciliumVersion.value)
       const node = question.source.node ?? question.entryNode ?? question.destination.node ?? net.nodeNames[0] ?? ''
       const findings = readCiliumState(state, given, node)
+      const foreign = findings.find(({ code }) => code === 'path.state-foreign')
+      if (foreign !== undefined)
+        throw badRequest(
+          `${foreign.origin?.file} is not the output of cilium-dbg bpf ct list global or bpf nat list; for that of conntrack -L, add --datapath iptables`,
+        )
       const path = findCiliumPath(net, question, state)
       return { ...path, findings: [...findings, ...path.findings] }
     },

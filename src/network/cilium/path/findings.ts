@@ -18,6 +18,11 @@ export const pathFindings = {
       'The egress gateway needs BPF masquerading and kube-proxy replacement, or the Cilium agent does not start.',
     fix: 'Enable BPF masquerading and kube-proxy replacement.',
   },
+  'path.state-foreign': {
+    severity: 'error',
+    meaning: 'No entry of a state file has a format of Cilium’s.',
+    fix: 'Dump the entries with cilium-dbg. For the output of conntrack -L, add --datapath iptables.',
+  },
   'path.state-unread': {
     severity: 'warning',
     meaning: 'Some entries in a --state file could not be read and were skipped.',

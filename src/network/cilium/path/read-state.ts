@@ -56,8 +56,7 @@ function readText(state: CiliumState, { node, isReported, file, text }: QueryInp
   }
   if (bad > 0) {
     const message = `${pluralize(bad, 'entry', 'entries')} cannot be parsed, and ${bad === 1 ? 'is' : 'are'} skipped`
-    const hint = 'expected the output of cilium-dbg bpf ct list global and bpf nat list'
-    findings.push(pathFinding('path.state-unread', { message, origin: { file }, ...(good === 0 && { hint }) }))
+    findings.push(pathFinding(good === 0 ? 'path.state-foreign' : 'path.state-unread', { message, origin: { file } }))
   }
   if (isUsual) {
     const message = `the file names no node, so its entries are assumed to be from ${node}`

@@ -83,7 +83,7 @@ test('conntrack and NAT entries are read from a bpftool dump in text or JSON, ev
     (line ?? '').split(/\s+/).map((byte) => `0x${byte}`),
   )
   expect(read(JSON.stringify([{ key, value }]))).toEqual([[row], []])
-  expect(read(natDump.replace('06 01', 'ff 01'))).toEqual([[], ['path.state-unread']])
+  expect(read(natDump.replace('06 01', 'ff 01'))).toEqual([[], ['path.state-foreign']])
   expect(read(`${natDump.split('Found')[0]}key:\n0a f4`)).toEqual([[row], []])
   const state = createCiliumState('1.18')
   readCiliumState(state, [{ file: 'dump', text: natDump.replace('9c 41', '87 07'), node: 'node-a' }], 'node-a')
