@@ -188,7 +188,7 @@ export function sharedLabelsOf({ objects }: CheckedFiles, pattern: Pattern): rea
 export function otherPortsOf(files: CheckedFiles, pattern: Pattern): readonly string[] {
   const served = pattern.server.kind === 'workload' ? servedPortsAt(files, pattern.server) : []
   const numbers = singlePortsOf(pattern.ports)
-  if (numbers.length === 0 || served.some(({ port }) => numbers.includes(port))) return []
+  if (numbers.every((number) => served.some(({ port }) => port === number))) return []
   return [...new Set(served.map(printServedPort))]
 }
 
