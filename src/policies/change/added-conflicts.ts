@@ -4,6 +4,7 @@ import { undefinedOnError } from '#base/failure'
 import { memoize } from '#base/memoize'
 import { objectFactsOf } from '#policies/assessment/object-facts'
 import { checkFiles } from '#policies/check/check-files'
+import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
 import type { LineConflict, RulesDiffer } from '#policies/check/verdict'
 import { hasDifferences } from '#policies/check/verdict'
 import { unfinishedNamespacesOf } from '#policies/store/unfinished-mark'
@@ -21,9 +22,15 @@ export type ComparedConflicts = {
 /** It throws a `QueryError` if a file of a changed namespace cannot mean what it says. */
 export const compareConflicts = memoize((change: Change): ComparedConflicts => {
   const { base, head, before, after } = change
-  const namespaces = [...new Set([...change.changedNamespaces, ...change.touched])].filter((name) =>
-    hasStoredLines(head.workspace, name),
+  const changed = [...new Set([...change.changedNamespaces, ...change.touched])]
+  // A change can delete the lines of a namespace, and leave its policies.
+  rejectBrokenFiles(
+    head.workspace,
+    [...head.workspace.keys()].filter(
+      (name) => hasStoredLines(base.workspace, name) && !hasStoredLines(head.workspace, name),
+    ),
   )
+  const namespaces = changed.filter((name) => hasStoredLines(head.workspace, name))
   if (namespaces.length === 0) return { namespaces, added: [], kept: [] }
   const marked = unfinishedNamespacesOf(base.workspace)
   const unfinished = unfinishedNamespacesOf(head.workspace)

@@ -1,12 +1,21 @@
-/** Refuses the files that cannot mean what they say: a line that no namespace reads, a namespace without DNS, and lost decisions. */
+/** Refuses the files that cannot mean what they say: a line that no namespace reads, a namespace without DNS, and lost lines or decisions. */
 
 import { matchesGlob } from '#base/glob'
 import { memoize } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
+import { refOf } from '#objects/model/meta'
 import { namespaceOfEnd } from '#policies/access/access'
+import type { EditablePolicy } from '#policies/access/access-of'
+import { isOfPortolan } from '#policies/access/access-of'
 import { isPods } from '#policies/patterns/pattern'
+import { sourceComment } from '#policies/print/rule-comments'
+import { documentOf, generatedPoliciesOf } from '#policies/reconcile/generated-policies'
+import { isUnlocked } from '#policies/reconcile/own-policies'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
+import type { PolicyFolder } from '#policies/reconcile/target'
+import { folderOf, policiesOfFolder } from '#policies/reconcile/target'
 import type { StoredRow } from '#policies/store/access-file'
+import { accessFormat } from '#policies/store/access-file'
 import { copiesOf } from '#policies/store/copied-decisions'
 import type { StoredFile } from '#policies/store/decision-store'
 import { homeFileOf, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
@@ -24,7 +33,8 @@ type FileProblem = { readonly namespaces: readonly string[]; readonly message: s
  * A write calls it first, because it would overwrite the copy that shows a loss.
  */
 export function rejectBrokenFiles(workspace: Workspace, namespaces: readonly string[]): void {
-  const problem = problemsOf(workspace).find((one) => one.namespaces.some((name) => namespaces.includes(name)))
+  const problems = [...problemsOf(workspace), ...namespaces.flatMap((name) => lostLinesOf(workspace, name))]
+  const problem = problems.find((one) => one.namespaces.some((name) => namespaces.includes(name)))
   if (problem !== undefined) throw badRequest(problem.message)
 }
 
@@ -92,6 +102,31 @@ export function namespacesWithUnknownDns(file: StoredFile): readonly string[] {
   return [...namespaces.values()].flatMap(({ name, egress, lacksDns }) =>
     egress === 'closed' && !lacksDns ? name : [],
   )
+}
+
+/** Without its lines, every rule would look like one that a person has added. */
+function lostLinesOf(workspace: Workspace, namespace: string): readonly FileProblem[] {
+  const file = accessFileOf(workspace, namespace)
+  if (file === undefined || parseAccessOf(file).namespaces.includes(namespace)) return []
+  const isConverted = parseAccessOf(file).format === accessFormat || /^format 3\b/m.test(file.text ?? '')
+  const folder = folderOf(workspace, namespace)
+  if (!isConverted || !hasPoliciesOfPortolan(folder) || (file.access !== undefined && !hadLines(folder, file)))
+    return []
+  const loss = file.access === undefined ? 'is missing' : `lacks the line "namespace ${namespace}"`
+  const message = `${accessPathOf(file.path)} ${loss}, although Portolan's policies for ${namespace} exist; restore it from version control, or delete those policies`
+  return [{ namespaces: [namespace], message }]
+}
+
+/** An overlay can deploy the policies of a base, which has their lines. Those do not count. */
+export function hasPoliciesOfPortolan(folder: PolicyFolder): boolean {
+  return policiesOfFolder(folder).some(({ meta }) => isOfPortolan(meta) && isUnlocked(folder, refOf(meta)))
+}
+
+/** False for a namespace of 0.10.0 or earlier that shares its directory with one which has been converted. */
+function hadLines(folder: PolicyFolder, file: StoredFile): boolean {
+  const isOwnRow = (stored: StoredRow): boolean => namespacesOfRow(stored).every((name) => name === folder.namespace)
+  const isCompiled = (policy: EditablePolicy): boolean => documentOf(folder, policy).includes(sourceComment)
+  return parseAccessOf(file).rows.some(isOwnRow) || generatedPoliciesOf(folder).some(isCompiled)
 }
 
 /** A person who lifts a guarantee deletes its line. A file without even its header, or no file at all, is an accident. */

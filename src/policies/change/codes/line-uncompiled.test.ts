@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { closedSource, ofPay, ofShop } from '../../../../test/support/closed-source'
 
@@ -83,4 +84,15 @@ test('a deleted line that a handwritten policy still admits is a warning', async
   shop.copyPolicies('base')
   shop.edit(ofShop, (text) => text.replace(/^allow .*by=accepted.*\n/m, ''))
   expect((await shop.review(...base)).findings.map(({ code }) => code)).toContain('review.rule-stays')
+})
+
+test.each([
+  ['its namespace line', (shop) => shop.deleteLine(ofShop, 'namespace shop')],
+  ['its access file', (shop) => rmSync(shop.path(ofShop))],
+])('a change in which a namespace loses %s and keeps its policies is refused', async (_loss, lose) => {
+  const shop = await closedSource()
+  lose(shop)
+  const refusal = { code: 2, err: expect.stringContaining('restore it from version control') }
+  expect(await shop.review(...base)).toMatchObject(refusal)
+  expect(await shop.run('policy', 'print', './policies')).toMatchObject(refusal)
 })
