@@ -29,6 +29,7 @@ import { hasDnsOutside, selectsPod } from './assessed-access'
 import { brokenObjectsOf } from './broken-objects'
 import { isRunningCluster, showsPlatform } from './cluster-platform'
 import { findPods } from './find-pods'
+import { workloadFinderOf } from './find-workloads'
 import { cutsOfPattern } from './stated-cuts'
 
 export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
@@ -48,6 +49,7 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
     missedSelectorOf: (line) => missedSelectorOf(assessment, line),
     lookalikesOf: (end) => lookalikesOf(assessment, end),
     hasDnsOutside: (servers) => hasDnsOutside(assessment, servers),
+    findWorkloads: workloadFinderOf(assessment),
     namespaces: () => [...assessment.namespaces, ...context.cluster.namespaces.keys()],
     services: () => [...inventory.index.servicesByName.keys()],
     hasWorkloads: (namespace) =>

@@ -23,7 +23,7 @@ import { rowOfPattern } from '#policies/store/lines/row'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { contextOfStore, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { storeOf } from '#policies/store/workspace'
+import { hasStoredLines, storeOf } from '#policies/store/workspace'
 import { stillWorks } from './check-ways'
 import { hasRelabeledEnd } from './compare-workloads'
 import type { Leak } from './find-leaks'
@@ -123,19 +123,22 @@ function findUnruledCall(files: CheckedFiles, question: ExceptedPattern): Exampl
 /** The files of both ends have the same denial. */
 export const denialsOf = memoize((workspace: Workspace): readonly AccessLine[] => {
   const own = compiledNamespacesOf(workspace).flatMap(({ lines }) => lines.notes)
-  const denials = [...own, ...inheritedLinesOf(workspace)].filter(
+  const denials = [...own, ...inheritedDenialsOf(workspace)].filter(
     ({ verb, subjects }) => verb === 'deny' && subjects !== undefined,
   )
   return [...groupBy(denials, ({ id, title }) => `${id} ${title}`).values()].map(([first]) => first)
 })
 
 /** A file without a namespace has no `workload` lines, so those of the other files say what its denials stand for. */
-function inheritedLinesOf(workspace: Workspace): readonly AccessLine[] {
+export function inheritedDenialsOf(workspace: Workspace): readonly AccessLine[] {
   const store = storeOf(workspace)
-  const context = contextOfStore(store, compiledNamespacesOf(workspace)[0]?.target.platform)
-  return [...new Set([...sharedFilesOf(store), ...inheritedFilesOf(store)])]
+  const rows = [...new Set([...sharedFilesOf(store), ...inheritedFilesOf(store)])]
     .flatMap((file) => parseAccessOf(file).rows)
-    .flatMap(({ row, place }) => (row.verb === 'deny' ? linesOfRow(context, row, place) : []))
+    .filter(({ row }) => row.verb === 'deny')
+  if (rows.length === 0) return []
+  const home = [...workspace.keys()].find((name) => hasStoredLines(workspace, name))
+  const context = contextOfStore(store, compiledNamespaceOf(workspace, home ?? '')?.target.platform)
+  return rows.flatMap(({ row, place }) => linesOfRow(context, row, place))
 }
 
 /** A denial of one connection has its ends under each of their names. The first is its own. */

@@ -29,6 +29,7 @@ import { compareSource } from './compare-source'
 import { conflictsOfWorkloads } from './compare-workloads'
 import { findIdleLines } from './find-idle-lines'
 import { findUnread } from './find-unread'
+import { withInheritedWorkloads } from './inherited-workloads'
 import type { CheckedFiles, ObjectFacts } from './known-ends'
 import { rejectBrokenFiles } from './reject-broken-files'
 import type { CheckResults, FilesClaim, FilesVerdict, LineNote, WrongEnd } from './verdict'
@@ -38,9 +39,10 @@ import { namespacesOfConflict } from './verdict'
  * `objects` is what the cluster's objects show about these files, if the caller has read any.
  * It throws a `QueryError` for a file that cannot mean what it says.
  */
-export function checkFiles(workspace: Workspace, claim: FilesClaim, objects?: ObjectFacts): FilesVerdict {
-  const namespaces = namespacesOfClaim(workspace, claim)
-  rejectBrokenFiles(workspace, namespaces)
+export function checkFiles(given: Workspace, claim: FilesClaim, objects?: ObjectFacts): FilesVerdict {
+  const namespaces = namespacesOfClaim(given, claim)
+  rejectBrokenFiles(given, namespaces)
+  const workspace = withInheritedWorkloads({ workspace: given, objects }, ['allow', 'deny'])
   const files = { workspace, objects }
   const results =
     claim.kind === 'directory' ? checkDirectory(files, namespaces, claim) : checkConnection(files, namespaces, claim)

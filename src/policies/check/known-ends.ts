@@ -7,6 +7,7 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import type { AccessEnd, SelectedPods } from '#policies/access/access'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
+import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { ServedPort } from '#policies/store/lines/served-ports'
 import type { WorkloadLine } from '#policies/store/lines/workload-line'
 import type { Workspace } from '#policies/store/workspace'
@@ -36,6 +37,7 @@ export type ObjectFacts = {
   readonly lookalikesOf: (end: PodsEnd) => readonly string[]
   /** True if the objects show cluster DNS, and it is none of these servers. */
   readonly hasDnsOutside: (servers: readonly AccessEnd[]) => boolean
+  readonly findWorkloads: WorkloadFinder
   readonly namespaces: () => readonly string[]
   /** As `NAMESPACE/NAME`. */
   readonly services: () => readonly string[]

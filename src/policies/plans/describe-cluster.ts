@@ -1,37 +1,19 @@
-/** Describes a cluster in the terms of an access file: its platform and its workloads. */
+/** Describes a cluster in the terms of an access file: its platform and its addresses. */
 
 import { canAllowNames } from '#diagnosis/context/platform/plugin-view'
 import { meshOf } from '#network/istio/enrollment'
 import type { AccessEnd } from '#policies/access/access'
 import { podsIn, rangeEnds } from '#policies/access/access'
 import { distinctEnds } from '#policies/access/access-text'
-import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isRunningCluster, showsPlatform, storedPlatformOf } from '#policies/assessment/cluster-platform'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
-import { ownersWithTitle } from '#policies/decisions/owners-by-title'
-import { isGone } from '#policies/needs/lifetime'
-import { servedPortsOf } from '#policies/reach/service-ports'
-import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import type { NamespaceLines } from '#policies/store/permits'
 import { factsOfDns } from '#policies/store/platform'
 import { permitsForDns } from './permits-of-rules'
 import { platformOfRules } from './platform-of-rules'
 import { storedLinesOf } from './stored-lines'
-import { selectorEndOf } from './workload-ends'
-
-export function workloadFinderOf(assessment: ClusterAssessment): WorkloadFinder {
-  return (namespace, name) => {
-    const named = ownersWithTitle(assessment.inventory, `${namespace}/${name}`).filter((owner) => !owner.isHostNetwork)
-    const present = named.filter((owner) => !isGone(assessment, owner))
-    return (present.length > 0 ? present : named).flatMap((owner) => {
-      const selector = selectorEndOf(assessment, owner)
-      const ports = servedPortsOf(assessment.inventory, owner)
-      return selector === undefined ? [] : { namespace, name, kind: owner.kind, selectors: [selector], ports }
-    })
-  }
-}
 
 /** Only a command that has read the cluster updates the platform. */
 export function platformLineOf(view: Assessed, lines?: NamespaceLines): PlatformLine {

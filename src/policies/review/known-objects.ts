@@ -9,7 +9,7 @@ import { objectFactsOf } from '#policies/assessment/object-facts'
 import type { Pattern } from '#policies/patterns/pattern'
 import { whyUnwritable } from '#policies/plans/choose-patterns'
 import { declaredCallsOf } from '#policies/plans/declared-calls'
-import { addressesOfCluster, platformLineOf, workloadFinderOf } from '#policies/plans/describe-cluster'
+import { addressesOfCluster, platformLineOf } from '#policies/plans/describe-cluster'
 import { permitsOfPattern } from '#policies/plans/permits-of-pattern'
 import { findSelectedWorkloads, findUnrelatedWorkloads, workloadPodsOf } from '#policies/plans/selected-workloads'
 import { problemOfEnd, problemOfServer } from '#policies/reach/check-names'
@@ -34,7 +34,6 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
       ...facts,
       resolvePodAddresses: (pattern) => resolvePodAddresses(inventory, pattern),
       platformOf: (namespace) => platformLineOf(viewOf(assessment, namespace)),
-      findWorkloads: workloadFinderOf(assessment),
       findSelected: (pods) => findSelectedWorkloads(assessment, pods),
       findUnrelated: (line) => findUnrelatedWorkloads(assessment, line),
       pods: () => workloadPodsOf(inventory),

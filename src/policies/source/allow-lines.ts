@@ -9,6 +9,8 @@ import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-li
 import { accessSides, deniesSet } from '#policies/access/access-line'
 import { printAccessEnds } from '#policies/access/access-text'
 import { containsPorts, within } from '#policies/access/beyond'
+import { inheritedDenialsOf } from '#policies/check/check-denials'
+import { withInheritedWorkloads } from '#policies/check/inherited-workloads'
 import type { ConnectionConflict } from '#policies/check/verdict'
 import { compile } from '#policies/compile/compile'
 import type { Pattern } from '#policies/patterns/pattern'
@@ -28,7 +30,7 @@ import { contextOfStore } from '#policies/store/relate-ends'
 import { connectionsOfTitle, titleOfPatternEnd, titleOfSide } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf, withStoredFiles } from '#policies/store/workspace'
-import { conflictsOfGuarantees, furtherPermitsOf, rejectContradictions } from './check-new-lines'
+import { conflictsOfGuarantees, furtherPermitsOf, rejectContradictions, rejectOpenedDenials } from './check-new-lines'
 import type { LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
@@ -98,6 +100,8 @@ export function allowLines(
   const workspace = writeLines(typed, writes)
   const allowed = writes.flatMap((write) => write.allowed)
   rejectGuarantees(conflictsOfGuarantees(given, workspace, allowed, setting), stated)
+  const defined = withInheritedWorkloads({ workspace, objects: setting.objects?.(given) }, ['deny'])
+  rejectOpenedDenials(given, defined, inheritedDenialsOf(defined))
   const around = writes
     .flatMap(({ lines }) => lines.notes)
     .filter((note) => deniesSet(note) && within(allowed, accessIn(note)).length > 0)

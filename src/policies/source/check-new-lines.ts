@@ -4,11 +4,12 @@ import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Access } from '#policies/access/access'
 import { accessIn, peerSideOf, subjectSideOf } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
 import { accessSides, deniesSet } from '#policies/access/access-line'
 import { containsEnd, isStrictlyWithin } from '#policies/access/beyond'
 import { sharesPorts } from '#policies/access/overlap'
 import { uncheckedOf } from '#policies/check/check-allowed'
-import { denialsOf, leaksOfDenial } from '#policies/check/check-denials'
+import { leaksOfDenial } from '#policies/check/check-denials'
 import type { ComparedNamespace } from '#policies/check/compare-source'
 import { isolates } from '#policies/check/find-leaks'
 import type { LineViolation } from '#policies/check/find-violations'
@@ -133,8 +134,8 @@ export function rejectContradictions({ notes }: NamespaceLines, added: readonly 
 }
 
 /** Throws if the rules that the command adds would open a denial, which can stand in the file of the other end. */
-export function rejectOpenedDenials(before: Workspace, after: Workspace): void {
-  for (const denial of denialsOf(after)) {
+export function rejectOpenedDenials(before: Workspace, after: Workspace, denials: readonly AccessLine[]): void {
+  for (const denial of denials) {
     const certain = leaksOfDenial(after, denial).filter(({ isCertain }) => isCertain)
     const opening = certain.flatMap(({ rules }) => rules).find(({ line }) => line !== undefined)
     // Without its policies, a denial is open at both ends, and no new rule is the cause.

@@ -7,7 +7,7 @@ import { printPattern } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { accessFormat } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
-import { parseAccessOf, rootFileOf } from '#policies/store/decision-store'
+import { parseAccessOf, rootFileOf, withAddedLines } from '#policies/store/decision-store'
 import type { Workspace } from '#policies/store/workspace'
 import { accessFileOf, hasStoredLines, withStoredFiles } from '#policies/store/workspace'
 import { compileSource } from './compile-source'
@@ -17,7 +17,6 @@ import type { LinesSetting } from './lines-setting'
 import { knownClusterOf, verdictOf } from './lines-setting'
 import { compiledWorkspaceOf } from './reject-uncompiled'
 import { changedLinesOf, setLines } from './set-lines'
-import { withAddedLines } from './workload-rows'
 
 /** The workspace must have these namespaces. */
 export function closeNamespaces(given: Workspace, namespaces: readonly string[], setting: LinesSetting): LinesOutcome {

@@ -6,10 +6,12 @@ import { groupBy } from '#base/group-by'
 import { once } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import { directions } from '#policies/access/access'
+import { denialsOf } from '#policies/check/check-denials'
 import { conflictsOfStated, translatedLinesOf } from '#policies/check/check-stated'
 import type { ComparedNamespace } from '#policies/check/compare-source'
 import { compareNamespace, compareSource, describeDifferences } from '#policies/check/compare-source'
 import { placeOfRule } from '#policies/check/find-leaks'
+import { withInheritedWorkloads } from '#policies/check/inherited-workloads'
 import type { Pattern } from '#policies/patterns/pattern'
 import { firstWave, replaceWave, waveOf } from '#policies/print/sync-wave'
 import type { LineComparison } from '#policies/reconcile/compare-lines'
@@ -61,7 +63,8 @@ export function compileSource(
 ): LinesOutcome {
   const completed = completePlatforms(given, setting)
   const resolved = resolveTypedLines(convertAllNamespaces(completed, setting), setting)
-  const defined = defineWords(resolved.workspace, ({ place }) => place, setting)
+  const typed = defineWords(resolved.workspace, ({ place }) => place, setting)
+  const defined = withInheritedWorkloads({ workspace: typed, objects: setting.objects?.(typed) }, ['allow'])
   const { compared, patterns } = withPlatformRules(defined, compareSource(defined, setting.today), setting)
   for (const one of compared) rejectReopened(one)
   rejectHandEdits(defined, compared)
@@ -77,7 +80,7 @@ export function compileSource(
   const refused = conflictsOfGuarantees(defined, workspace, added, setting)
   if (refused.length > 0)
     return { report: { ...emptyReport, status: 'not-ready', conflicts: refused }, edited: editedSince(given, given) }
-  rejectOpenedDenials(defined, workspace)
+  rejectOpenedDenials(defined, workspace, denialsOf(workspace))
   if (!hasOnlyCopies) rejectSharedEnds(workspace, patterns, setting)
   const verdict = verdictOf(setting, workspace, { kind: 'directory', added: patterns, denied: typedDenialsOf(defined) })
   const warnings = [

@@ -2,7 +2,7 @@
 
 import { namespacesWithUnknownDns } from '#policies/check/reject-broken-files'
 import type { StoredFile } from '#policies/store/decision-store'
-import { inheritedFilesOf, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { inheritedFilesOf, ownFilesOf, parseAccessOf, withAddedLines } from '#policies/store/decision-store'
 import { accessPathOf } from '#policies/store/decisions'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import { printPlatformLine } from '#policies/store/lines/platform-line'
@@ -11,7 +11,6 @@ import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import { knownClusterOf } from './lines-setting'
-import { withAddedLines } from './workload-rows'
 
 /** Takes it from another access file, or else from the cluster or the manifests. Without any, the file stays, and the check refuses it. */
 export function completePlatforms(workspace: Workspace, setting: LinesSetting): Workspace {

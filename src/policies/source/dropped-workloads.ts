@@ -1,11 +1,10 @@
 /** A `workload` line goes with the last line that names it. A removal still needs it, to find what else has those pods. */
 
-import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { ownFilesOf, parseAccessOf, withAddedLines } from '#policies/store/decision-store'
 import { printWorkloadLines } from '#policies/store/lines/workload-line'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf, withStoredFiles } from '#policies/store/workspace'
-import { withAddedLines } from './workload-rows'
 
 /** Returns the files with the `workload` lines that only `former` has. */
 export function withDroppedWorkloads(workspace: Workspace, former: Workspace): Workspace {

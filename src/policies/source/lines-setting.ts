@@ -7,7 +7,6 @@ import { checkFiles } from '#policies/check/check-files'
 import type { ObjectFacts } from '#policies/check/known-ends'
 import type { FilesClaim, FilesVerdict, TypedConnection } from '#policies/check/verdict'
 import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
-import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import type { WorkloadLine } from '#policies/store/lines/workload-line'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
@@ -34,7 +33,6 @@ export type WorkloadPod = Pick<WorkloadLine, 'namespace' | 'kind' | 'name'> & Pi
 
 /** Everything that a write learns from a cluster. */
 export type KnownCluster = ObjectFacts & {
-  readonly findWorkloads: WorkloadFinder
   /** Returns the workloads that have a pod with these labels. */
   readonly findSelected: (pods: SelectedPods) => readonly SelectedWorkload[]
   /** Returns the other applications that the selectors of a line match, as `NAMESPACE/NAME`. */

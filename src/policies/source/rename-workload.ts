@@ -10,7 +10,7 @@ import { namespacesOfRow } from '#policies/check/reject-broken-files'
 import { printEnd } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
 import type { StoredFile } from '#policies/store/decision-store'
-import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { ownFilesOf, parseAccessOf, withAddedLines } from '#policies/store/decision-store'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { Row } from '#policies/store/lines/row'
 import { printRow, printRowSet } from '#policies/store/lines/row'
@@ -28,7 +28,7 @@ import { findWorkloadLines, podsInputOf, podsOfLine } from './match-pods'
 import { compiledWorkspaceOf } from './reject-uncompiled'
 import { namedRowsOf } from './selected-workload'
 import { changedLinesOf } from './set-lines'
-import { renamedRowsOf, withAddedLines, withRenamedField, withRenamedGuarantees } from './workload-rows'
+import { renamedRowsOf, withRenamedField, withRenamedGuarantees } from './workload-rows'
 
 /** `oldLabels` are those of the old pods, if the user has given them. */
 type TypedRenaming = Renaming & { readonly oldLabels?: Labels | undefined }

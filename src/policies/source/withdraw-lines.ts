@@ -17,7 +17,7 @@ import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspa
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { removeStatedLines } from '#policies/store/access-file'
-import { parseAccessOf } from '#policies/store/decision-store'
+import { parseAccessOf, withAddedLines } from '#policies/store/decision-store'
 import { printRemoval } from '#policies/store/decisions-text'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import { fieldsOf, printRow, rowOfPattern } from '#policies/store/lines/row'
@@ -31,7 +31,6 @@ import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LinesSetting } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
 import { filesOfNamespaces, withRow, writeOfChange } from './type-row'
-import { withAddedLines } from './workload-rows'
 import { convertedNamespaceOf, writeLines } from './write-lines'
 
 /** With the verb `none`, it stores no denial, and no choice in bulk takes the removed connections again. */

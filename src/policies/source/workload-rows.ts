@@ -4,7 +4,7 @@ import type { Renaming } from '#policies/check/check-renamed'
 import { printEnd } from '#policies/patterns/pattern'
 import type { StoredRow } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
-import { parseAccessOf } from '#policies/store/decision-store'
+import { newlineOf, parseAccessOf } from '#policies/store/decision-store'
 import { rowsOf } from '#policies/store/decisions-text'
 import { splitVerb } from '#policies/store/line-fields'
 import type { EndWord } from '#policies/store/lines/end-word'
@@ -40,16 +40,6 @@ export function renamedRowsOf(row: Row, former: WorkloadEnd, successor: Workload
 
 function isTitle(key: string, value: string): boolean {
   return key === 'for' && value.startsWith('=')
-}
-
-/** Returns the same file if nothing is added. The next write puts the lines in order. */
-export function withAddedLines(file: StoredFile, added: readonly string[]): StoredFile {
-  if (added.length === 0) return file
-  return { ...file, access: [file.access, ...added, ''].join(newlineOf(file)) }
-}
-
-function newlineOf({ access }: StoredFile): string {
-  return access?.includes('\r\n') ? '\r\n' : '\n'
 }
 
 /** Returns the same file if nothing is replaced. A line that goes takes its comments with it. */

@@ -130,10 +130,20 @@ export function parseAccessOf(file: StoredFile): AccessFile {
 
 const expansions = new WeakMap<AccessOutline, AccessFile>()
 
+/** Returns the same file if nothing is added. The next write puts the lines in order. */
+export function withAddedLines(file: StoredFile, added: readonly string[]): StoredFile {
+  if (added.length === 0) return file
+  return { ...file, access: [file.access, ...added, ''].join(newlineOf(file)) }
+}
+
+export function newlineOf({ access }: StoredFile): string {
+  return access?.includes('\r\n') ? '\r\n' : '\n'
+}
+
 /** Returns the file with an `allow`, `wait` or `deny` line at its end. That changes no other line, so those are not expanded again. */
 export function withAddedRow(file: StoredFile, row: string): StoredFile {
   const { context, rows } = parseAccessOf(file)
-  const edited = { ...file, access: [file.access, row, ''].join(file.access?.includes('\r\n') ? '\r\n' : '\n') }
+  const edited = withAddedLines(file, [row])
   const outline = { ...outlineOf(edited), context }
   knownOutlines.set(edited, outline)
   expansions.set(outline, expandOutline(outline, rows))
