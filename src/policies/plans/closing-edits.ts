@@ -26,7 +26,7 @@ import { namespacesOf } from '#policies/needs/need'
 import type { DecidedConnection, Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
-import { joinLines, linesOfPermits } from '#policies/store/permits'
+import { joinLines, keyOfPermit, linesOfPermits } from '#policies/store/permits'
 import { namespacesInSubject } from '#policies/store/titled-ends'
 import { policiesInFiles } from '#policies/store/workspace'
 import type { LineEdit } from '#policies/write/line-edit'
@@ -43,23 +43,22 @@ export function closingEdits(assessment: ClusterAssessment, item: ChosenItem, is
   if ((item.offer ?? item.groups) !== undefined) return []
   const sets = item.kind === 'unused' ? [] : setsOfItem(assessment, item)
   const choice = { item, sets, isDenial: isDenial || item.deniedSet !== undefined }
-  const namespaces = namespacesOfChoice(assessment, choice)
-  const edits = [...namespaces].flatMap((name) => editsIn(viewOf(assessment, name), choice))
-  return item.kind === 'unused' ? [...edits, ...editsAtOtherEnds(assessment, edits, namespaces)] : edits
+  const edits = [...namespacesOfChoice(assessment, choice)].flatMap((name) => editsIn(viewOf(assessment, name), choice))
+  return item.kind === 'unused' ? [...edits, ...editsAtOtherEnds(assessment, edits)] : edits
 }
 
-/** Only one end of a line can count as unused, as when the other has no record. Half a line would be a conflict. */
-function editsAtOtherEnds(
-  assessment: ClusterAssessment,
-  edits: readonly LineEdit[],
-  edited: ReadonlySet<string>,
-): readonly LineEdit[] {
-  const ended = editsOfKind(edits, 'subtract').flatMap(({ permit, holes }) => (holes.includes(permit) ? permit : []))
+/** Only one end of a line can count as unused, as when the other has no record, or a wider rule covers it. Half a line would be a conflict. */
+function editsAtOtherEnds(assessment: ClusterAssessment, edits: readonly LineEdit[]): readonly LineEdit[] {
+  const subtracted = editsOfKind(edits, 'subtract')
+  const edited = new Set(subtracted.map(({ permit }) => keyOfPermit(permit)))
+  const ended = subtracted.flatMap(({ permit, holes }) => (holes.includes(permit) ? permit : []))
   return ended.flatMap((permit) => {
     const namespace = namespaceOfEnd(permit[peerSideOf(permit)])
-    if (namespace === undefined || edited.has(namespace) || !isHeld(assessment, namespace)) return []
+    if (namespace === undefined || !isHeld(assessment, namespace)) return []
     const isOtherHalf = (other: Permit): boolean =>
-      other.facts.id === permit.facts.id && printAccess(other) === printAccess(permit)
+      other.facts.id === permit.facts.id &&
+      printAccess(other) === printAccess(permit) &&
+      !edited.has(keyOfPermit(other))
     return subtractEdits(currentLinesOf(viewOf(assessment, namespace)).permits.filter(isOtherHalf))
   })
 }
