@@ -67,8 +67,8 @@ export function draftDeployer(
 }
 
 /** An ApplicationSet or a chart can generate the other Applications. */
-function isWrittenInFile({ definedIn }: Piece): boolean {
-  return definedIn !== undefined && !definedIn.includes('/templates/')
+function isWrittenInFile({ definedIn, by }: Piece): boolean {
+  return definedIn !== undefined && by?.generator === undefined && !definedIn.includes('/templates/')
 }
 
 type DeployerParts = Pick<DeployerDraft, 'kind'> & {

@@ -79,8 +79,11 @@ function ownersAbove(pieces: readonly Piece[], piece: Piece): readonly Piece[] {
 
 /**
  * Returns the pieces whose deployer nothing else deploys.
- * An Application that an ApplicationSet generates has no file, and is not a root.
+ * An Application that an ApplicationSet generates is not a root.
  */
 function rootsIn(pieces: readonly Piece[]): readonly Piece[] {
-  return pieces.filter((piece) => piece.definedIn !== undefined && ownersAbove(pieces, piece).length === 0)
+  return pieces.filter(
+    (piece) =>
+      piece.definedIn !== undefined && piece.by?.generator === undefined && ownersAbove(pieces, piece).length === 0,
+  )
 }

@@ -65,7 +65,7 @@ export type Repository = { readonly units: readonly Unit[]; readonly skipped: re
 
 /** What an entry point is itself, or one of its targets deploys. `paths` name its kustomizations, charts or plain files. */
 export type Delivery = {
-  /** The file that has the Kustomization, HelmRelease or Application. */
+  /** The file that has the Kustomization, HelmRelease or Application, or the ApplicationSet that generates it. */
   readonly definedIn?: string | undefined
   /** The name of the entry point. */
   readonly entry: string

@@ -124,7 +124,8 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
         deliveries.push({
           entry: title,
           by: target,
-          definedIn: unit.text.value.find((object) => ownerName(object) === target.owner)?.origin.file,
+          definedIn: unit.text.value.find((object) => ownerName(object) === (target.generator ?? target.owner))?.origin
+            .file,
           paths: own.length > 0 ? names : [target.path ?? []].flat(),
           parts: delivered,
         })
