@@ -13,6 +13,7 @@ import { digestOf } from '../render-cache'
 import { isWithin } from './boundary'
 import type { RepositoryLayout, UnitOrSkipped } from './find-units'
 import { isCheckedKind } from './follow-targets'
+import { placeObjects } from './place-objects'
 import { readDocuments, readSmallFile } from './read-kustomizations'
 import { defaultReleaseName, listBelow, type Renderer, renderChart } from './render-chart'
 import { type Settings, settingsFileName, type ValueSet } from './settings'
@@ -54,6 +55,7 @@ export async function renderVariants(
         'text' in part
           ? {
               ...part,
+              text: { ...part.text, value: placeObjects(part.text.value, namespace) },
               given: paths,
               releases: [plain.name],
               omitted,
