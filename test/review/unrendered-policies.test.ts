@@ -1,7 +1,9 @@
 /** Policies that are in the repository, and that the review cannot render. */
-import { mkdirSync, readdirSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { Readable } from 'node:stream'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { deployment } from '../support/cluster-sketch'
+import { runWords } from '../support/run-words'
 import { policyText, shop } from '../support/stated-cases'
 import { statedCluster } from '../support/stated-cluster'
 
@@ -168,4 +170,11 @@ spec:
   copyPolicies('base')
   rmSync(path(policyOfApi))
   expect((await review('--base', './base/clusters/prod')).code).toBe(1)
+})
+
+test('the objects of a review can come from standard input', async () => {
+  const { run, path } = await repositoryWith({})
+  const words = ['policy', 'review', path('policies'), '-A', '--flows', path('flows.jsonl'), '--from']
+  const stdin = Readable.from([readFileSync(path('cluster.yaml'))])
+  expect(await runWords([...words, '-'], { stdin })).toEqual(await run(...words, path('cluster.yaml')))
 })

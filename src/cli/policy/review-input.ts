@@ -168,7 +168,8 @@ export function namesRecord({ flows, broker }: ReviewFlags): boolean {
 }
 
 async function treeOf({ from: [path, other] = [] }: ReviewFlags): Promise<string | undefined> {
-  return path !== undefined && other === undefined && (await kindOfPath(path)) === 'folder' ? path : undefined
+  if (path === undefined || path === '-' || other !== undefined) return undefined
+  return (await kindOfPath(path)) === 'folder' ? path : undefined
 }
 
 /** `doubts` say why the objects are absent, or can be outdated. */
