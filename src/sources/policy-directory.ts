@@ -114,8 +114,10 @@ export function rejectChangedFiles(root: string, read: ReadonlyMap<string, strin
     if (bytes === undefined && !existsSync(path) && lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink())
       throw badArgument(`${path} is a broken symbolic link, so no file was written; fix or delete it`)
     if ((bytes && decodeBytes(bytes, { ignoreBOM: true })) !== read.get(path)) {
-      const change = read.has(path) ? 'changed during the review' : 'exists, but is new or not deployed'
-      throw badArgument(`${path} ${change}, so no file was written`)
+      if (read.has(path)) throw badArgument(`${path} changed during the review, so no file was written`)
+      throw badArgument(
+        `${path} exists, but is new or not deployed, so no file was written; list it in its kustomization, or delete it, and repeat the command`,
+      )
     }
     if (bytes !== undefined && written.includes(path) && !isReviewFile(path) && !isUtf8(bytes))
       throw notTextFailure(path)
