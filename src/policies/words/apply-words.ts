@@ -27,7 +27,25 @@ export function layOutEditedFiles(plan: Pick<ApplyPlan, 'due' | 'enforce' | 'bri
     plan.enforce.length === 0
       ? field('Next', lines)
       : [{ kind: 'commands', label: 'Next', intro: `${lines.join(' ')} To apply them:`, commands: plan.enforce }]
-  return [...steps, ...layOutBridge(plan)]
+  return [...layOutNewDeployers(plan), ...steps, ...layOutBridge(plan)]
+}
+
+/** The Applications and Flux Kustomizations without which a commit does not deploy the files. */
+function layOutNewDeployers(plan: Pick<ApplyPlan, 'due'> | undefined): readonly Block[] {
+  return plan?.due.flatMap(layOutDeployer) ?? []
+}
+
+/** Names each directory that a commit does not deploy, for a next step that has no other word on the deployers. */
+export function layOutUndeployed(plan: Pick<ApplyPlan, 'due'> | undefined): readonly Block[] {
+  return [...layOutNewDeployers(plan), ...field('Note', [wordUndrafted(plan?.due ?? []) || []].flat())]
+}
+
+function wordUndrafted(due: readonly Deployment[]): string | false {
+  const directories = [...new Set(due.flatMap(({ separate, deployer }) => (deployer ? [] : (separate ?? []))))]
+  return (
+    directories.length > 0 &&
+    `Nothing deploys ${joinWithLimit(directories, 3)} yet: apply it last, or add it to the deployment of this cluster.`
+  )
 }
 
 /** Without a record, no commands apply the files. A policy that they have lost can still keep access open. */
@@ -145,7 +163,6 @@ function wordDeployers({ due, endTrial }: Pick<ApplyPlan, 'due' | 'endTrial'>): 
     ...new Set(due.flatMap(pick)),
   ]
   const separate = all(({ separate: directory }) => directory ?? [])
-  const withoutDraft = all(({ separate: directory, deployer }) => (deployer ? [] : (directory ?? [])))
   // The steps for Git name the owners.
   const owners = endTrial === undefined ? all(({ by }) => by) : []
   const merged = separate.length === 0 ? 'the files' : `any change outside ${joinWithLimit(separate, 3)}`
@@ -156,8 +173,7 @@ function wordDeployers({ due, endTrial }: Pick<ApplyPlan, 'due' | 'endTrial'>): 
     pipelines.length > 0 && `Deploy ${joinWithLimit(pipelines, 3)} with your pipeline, which has all the values.`,
     due.some(({ isRender }) => isRender) &&
       'Helm has applied these policies, so copy the changes into its chart or its values.',
-    withoutDraft.length > 0 &&
-      `Nothing deploys ${joinWithLimit(withoutDraft, 3)} yet: apply it last, or add it to the deployment of this cluster.`,
+    wordUndrafted(due),
     due.some(({ closesEarly }) => closesEarly) &&
       'Helm may not apply the default deny last. If it is new, upgrade without it first.',
   ]

@@ -7,7 +7,7 @@ import { withPlainArrows } from '#policies/patterns/typed-text'
 import type { LinesReport, LineWarning } from '#policies/source/lines-report'
 import type { LinesSetting } from '#policies/source/lines-setting'
 import { decisionsFile } from '#policies/store/decisions'
-import { layOutEditedFiles } from './apply-words'
+import { layOutEditedFiles, layOutUndeployed } from './apply-words'
 import {
   settlingAdvice,
   wordAdmittingRule,
@@ -289,9 +289,12 @@ function layOutNextStep(
       : [{ kind: 'commands', label: 'Next', intro: 'Make the policies follow the lines:', commands: [compileCommand] }]
   if (paths.length === 0 || conflicts.length > 0 || warnings.some(({ kind }) => kind === 'unfinished')) return []
   if (defaultDenies.length > 0)
-    return field('Next', [
-      'Commit the files. A new default deny blocks every connection without a line, so check recorded traffic with portolan policy review first.',
-    ])
+    return [
+      ...layOutUndeployed(deployment),
+      ...field('Next', [
+        'Commit the files. A new default deny blocks every connection without a line, so check recorded traffic with portolan policy review first.',
+      ]),
+    ]
   return deployment === undefined ? [] : layOutEditedFiles(deployment)
 }
 

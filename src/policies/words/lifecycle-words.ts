@@ -3,7 +3,9 @@
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { SuccessorLacks, TypedConnection } from '#policies/check/verdict'
+import type { ApplyPlan } from '#policies/review/apply-plan'
 import type { LinesReport, LineWarning } from '#policies/source/lines-report'
+import { layOutUndeployed } from './apply-words'
 import type { Block } from './layout'
 import { commandList, field } from './layout'
 
@@ -102,7 +104,7 @@ export function layOutRemovalsAfterRollout(
 
 type TrialStepLayout = {
   readonly directory: string
-  readonly deployment: { readonly enforce: readonly string[] } | undefined
+  readonly deployment: Pick<ApplyPlan, 'due' | 'enforce'> | undefined
   readonly editedNamespaces?: readonly string[]
 }
 
@@ -122,7 +124,11 @@ export function layOutTrialStep(
     ...(others.length === 0 ? [] : [applyCommandOf(directory, others)]),
     `${applyCommandOf(directory, closed)} --trial 7d`,
   ]
-  return [...commandList('Next', intro, trial), ...commandList('', 'Or enforce the policies at once:', enforce)]
+  return [
+    ...layOutUndeployed(deployment),
+    ...commandList('Next', intro, trial),
+    ...commandList('', 'Or enforce the policies at once:', enforce),
+  ]
 }
 
 function applyCommandOf(directory: string, namespaces: readonly string[]): string {
