@@ -24,15 +24,15 @@ export type CheckedDirectory = {
 }
 
 /**
- * Returns false after it has printed the conflicts. A doubt is only a note.
+ * Returns the status after it has printed the conflicts, or what it could not read. A doubt is only a note.
  * The objects are those of `readCluster`, or else those that `policy compile` reads with the same flags.
  */
-export async function passesCheck(
+export async function checkDirectory(
   io: Io,
   checked: CheckedDirectory,
   flags: ContextFlags,
   readCluster?: () => Promise<Context>,
-): Promise<boolean> {
+): Promise<FilesVerdict['status']> {
   const { entry, directory, namespaces } = checked
   const workspace = new Map(entry.namespaces.map((name) => [name, entry.store.filesOf(name)]))
   const claim: FilesClaim = { kind: 'directory', namespaces: namespaces.length === 0 ? undefined : namespaces }
@@ -52,9 +52,12 @@ export async function passesCheck(
   const lines =
     verdict.status === 'not-ready'
       ? wordRefusal(verdict, checked)
-      : verdict.doubts.map((doubt) => `note: ${wordDoubt(doubt).join(' ')}`)
+      : [
+          ...verdict.unread.map(({ message, hint }) => `warning: ${message}; ${hint}`),
+          ...verdict.doubts.map((doubt) => `note: ${wordDoubt(doubt).join(' ')}`),
+        ]
   for (const line of lines) io.err(`${escapeControlCharacters(line)}\n`)
-  return verdict.status !== 'not-ready'
+  return verdict.status === 'unknown' && verdict.unread.length === 0 ? 'ready' : verdict.status
 }
 
 function needsCompiling({ conflicts }: FilesVerdict): boolean {

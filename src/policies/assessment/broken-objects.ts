@@ -10,8 +10,9 @@ import { isClusterWide } from '#policies/files/policy-manifest'
 
 export function brokenObjectsOf(context: Context): readonly BrokenObject[] {
   return context.gaps
-    .filter(({ reason, origin }) => origin !== undefined && (reason === 'unparsable' || reason === 'invalid'))
+    .filter((gap) => gap.origin !== undefined && (isBroken(gap) || (gap.isTemplate && gapMayHidePolicy(context, gap))))
     .map((gap) => ({
+      file: gap.origin?.file,
       message: gap.message,
       hint: gap.hint,
       roles: rolesOf(context, gap),
@@ -21,6 +22,10 @@ export function brokenObjectsOf(context: Context): readonly BrokenObject[] {
       isOwned: gapMayHideKinds(gap, ['Pod', 'ReplicaSet', 'Job']),
       mayHaveAddressIn: (prefix) => isOneAddress(prefix) && ownerGaps([gap], prefix.ip).length > 0,
     }))
+}
+
+function isBroken({ reason }: Gap): boolean {
+  return reason === 'unparsable' || reason === 'invalid'
 }
 
 function rolesOf(context: Context, gap: Gap): BrokenObject['roles'] {

@@ -1,5 +1,6 @@
-/** Finds the objects that the input has in a broken form, and that could change the verdict on a claim. */
+/** Finds the broken objects of the input, and the sources of policies that were not read, that could change the verdict on a claim. */
 
+import { distinctValues } from '#base/distinct-values'
 import { matchesGlob } from '#base/glob'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { accessIn, directions, subjectSideOf } from '#policies/access/access'
@@ -19,12 +20,32 @@ export function findUnread(
   claim: FilesClaim,
   namespaces: readonly string[],
 ): readonly UnreadObject[] {
-  const broken = objects?.brokenObjects() ?? []
+  const ofObjects = objects?.brokenObjects() ?? []
+  // The objects show which document of a file is broken, and the files only that one is.
+  const ofFiles = unreadPoliciesIn(workspace, namespaces).filter(
+    ({ file }) => !ofObjects.some((one) => one.file === file),
+  )
+  const broken = [...ofObjects, ...ofFiles]
   const deciding =
     claim.kind === 'directory'
       ? broken.filter((one) => affectsNamespaces(one, namespaces))
       : affectingConnection(workspace, claim.kind, claim.pattern, broken)
-  return deciding.map(({ message, hint }) => ({ kind: 'unread', message, hint }))
+  return distinctValues(deciding.map(({ message, hint }): UnreadObject => ({ kind: 'unread', message, hint })))
+}
+
+function unreadPoliciesIn(workspace: Workspace, namespaces: readonly string[]): readonly BrokenObject[] {
+  return namespaces.flatMap((namespace) =>
+    (workspace.get(namespace)?.rendering?.unreadPolicies ?? []).map(
+      (source): BrokenObject => ({
+        ...source,
+        roles: ['policy'],
+        namespace,
+        name: undefined,
+        isOwned: false,
+        mayHaveAddressIn: () => false,
+      }),
+    ),
+  )
 }
 
 function affectingConnection(

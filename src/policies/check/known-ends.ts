@@ -53,12 +53,13 @@ export type ObjectFacts = {
   readonly translatesCalls: () => boolean
   /** False for manifests, which do not show the network plugin. */
   readonly showsPlatform: () => boolean
-  /** Returns the documents of the input that are not valid YAML, or not valid objects. */
+  /** Returns the documents of the input that are not valid YAML, or not valid objects, and the templates that hide policies. */
   readonly brokenObjects: () => readonly BrokenObject[]
 }
 
 /** What the text of a broken document still shows. Without a `namespace` or a `name`, it can have any. */
 export type BrokenObject = Pick<UnreadObject, 'message' | 'hint'> & {
+  readonly file: string | undefined
   /** A document without a kind can be each of these. */
   readonly roles: readonly ('policy' | 'pods' | 'service' | 'namespace' | 'node')[]
   readonly namespace: string | undefined

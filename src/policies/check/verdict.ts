@@ -30,7 +30,7 @@ export type FilesVerdict = CheckResults & {
   readonly unread: readonly UnreadObject[]
 }
 
-/** The claim depends on an object whose document is broken. */
+/** The claim depends on a broken document, or on a source of policies that was not read. */
 export type UnreadObject = { readonly kind: 'unread'; readonly message: string; readonly hint: string }
 
 export type CheckResults = {

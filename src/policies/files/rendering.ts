@@ -62,6 +62,15 @@ export type UnreadSource = {
   readonly policyNames?: readonly string[]
 }
 
+/** A file or a directory that can give the namespace other policies than the rendered ones. */
+export type UnreadPolicies = {
+  readonly file: string
+  readonly message: string
+  readonly hint: string
+  /** True if it can only have NetworkPolicies of Kubernetes, whose rules only allow. */
+  readonly isNetworkPolicy: boolean
+}
+
 export type Rendering = {
   readonly deployed?: Deployed | undefined
   readonly policies: readonly RenderedPolicy[]
@@ -77,6 +86,8 @@ export type Rendering = {
   readonly unrendered?: readonly string[]
   /** With `-n`, those of the other namespaces. */
   readonly unrenderedElsewhere?: readonly string[]
+  /** What keeps the check from confirming a claim about the namespace. */
+  readonly unreadPolicies?: readonly UnreadPolicies[]
   /** The other versions of the namespace, which the cluster has ruled out. */
   readonly outvoted?: readonly string[]
   /** Set if the repository's own manifests take the place of a cluster. */
@@ -93,6 +104,7 @@ export type PlainDirectory = Pick<
   | 'unread'
   | 'unrendered'
   | 'unrenderedElsewhere'
+  | 'unreadPolicies'
   | 'outvoted'
   | 'isOwnCluster'
 > & {

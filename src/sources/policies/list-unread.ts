@@ -13,6 +13,7 @@ import { markOfPiece } from './applied-marks'
 import { clusterWidePoliciesOf } from './compare-with-cluster'
 import type { EntryPoint, GroupedRepository, NamespaceScope } from './group-pieces'
 import { keyOfPiece, lineageOf } from './lineage'
+import type { DecidingValues } from './list-unread-policies'
 import { isLocalFailure, mayHidePolicyFiles, type UnrenderedSources } from './list-unrendered'
 import type { Piece } from './trace-policies'
 
@@ -20,6 +21,7 @@ export function listUnread(
   repository: GroupedRepository,
   pieces: readonly Piece[],
   { failed, unreleased, templates }: UnrenderedSources,
+  values: readonly DecidingValues[],
   scope: NamespaceScope,
 ): readonly UnreadSource[] {
   const ofPieces = [...pieces, ...failed.map(({ piece }) => piece)].flatMap((piece) => [
@@ -29,6 +31,7 @@ export function listUnread(
   ])
   const all = [
     ...unreleased.map(({ piece, failure }) => sourceOfFailure(repository, piece, failure)),
+    ...values.flatMap(({ file, isRendered }) => (isRendered ? [] : sourceOfValues(repository, file))),
     ...ofPieces,
     ...templates.map(({ source }) => source),
   ]
@@ -111,13 +114,16 @@ function unrendered(
   return [...failed, ...omitted.map(({ name, digest = '' }) => ({ name, digest }))]
 }
 
-function unknownValues({ root, textOf, isOwnCluster }: GroupedRepository, { values }: Piece): readonly UnreadSource[] {
+function unknownValues(repository: GroupedRepository, { values }: Piece): readonly UnreadSource[] {
   const files = [...(values?.unused ?? []), ...(values?.policy !== undefined && !values.given ? [values.policy] : [])]
   return files.map((file) => ({
-    name: relative(root, file),
-    digest: digestOf(withoutComments(textOf(file))),
-    ...(isOwnCluster && file === values?.policy && { isReadWithDefaults: true }),
+    ...sourceOfValues(repository, file),
+    ...(repository.isOwnCluster && file === values?.policy && { isReadWithDefaults: true }),
   }))
+}
+
+function sourceOfValues({ root, textOf }: GroupedRepository, file: string): UnreadSource {
+  return { name: relative(root, file), digest: digestOf(withoutComments(textOf(file))) }
 }
 
 /** Removes the comment lines. Helm runs the actions in a comment too, so a line with one stays. */

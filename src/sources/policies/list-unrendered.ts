@@ -154,6 +154,13 @@ export function namespacesWrittenIn(text: string): readonly string[] {
     .filter((name) => !/^\{\{-? *\$?\.Release\.Namespace *(?:\| *quote *)?-?\}\}$/.test(name))
 }
 
+/** True if a text has a cluster-wide policy, or a policy and a name that can be that of the namespace. */
+export function mayNameNamespace(text: string, scope: NamespaceScope): boolean {
+  return (
+    mayHavePolicy(text) && (hasClusterWidePolicy(text) || namespacesWrittenIn(text).some((name) => mayBe(name, scope)))
+  )
+}
+
 function hasClusterWidePolicy(text: string): boolean {
   return [...text.matchAll(/\bkind["']?: *["']?(\w*NetworkPolicy)/g)].some(([, kind = '']) => isClusterWide({ kind }))
 }

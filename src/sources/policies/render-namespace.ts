@@ -46,6 +46,7 @@ import {
 import { keyOfPiece } from './lineage'
 import { listHidden } from './list-hidden'
 import { listUnread, listUnreadClusterWide, sourceOfFailure } from './list-unread'
+import { findDecidingValues, listUnreadPolicies } from './list-unread-policies'
 import { describeVariable, type FailedSource, listUnrendered } from './list-unrendered'
 import { releaseOfRendered } from './remedies/find-remedies'
 import { ownDirectoryOf, type Piece, type Slot, type TracedPolicy } from './trace-policies'
@@ -93,6 +94,7 @@ export function renderNamespace(
   const hidden = listHidden(repository, mayHold, scope)
   const unrendered = listUnrendered(repository, choice, scope)
   const { failed, failedElsewhere, templates } = unrendered
+  const values = findDecidingValues(repository, choice, scope)
   const nameOf = ({ piece, failure }: FailedSource): string => sourceOfFailure(repository, piece, failure).name
   const common: PlainDirectory = {
     // The failure that hides a deployment also explains why nothing seems to deploy its directory.
@@ -102,9 +104,14 @@ export function renderNamespace(
       ...templates.flatMap(({ doubt }) => doubt ?? []),
     ],
     deployed: deployedBy(repository, possible, [...taken, ...beside], scope),
-    unread: [...listUnread(repository, mayHold, unrendered, scope), ...hidden, ...listUnreadClusterWide(taken, scope)],
+    unread: [
+      ...listUnread(repository, mayHold, unrendered, values, scope),
+      ...hidden,
+      ...listUnreadClusterWide(taken, scope),
+    ],
     unrendered: [...new Set([...failed.map(nameOf), ...templates.map(({ file }) => file)])],
     unrenderedElsewhere: scope.isOnly ? [...new Set(failedElsewhere.map(nameOf))] : [],
+    unreadPolicies: listUnreadPolicies(repository, unrendered, values),
     isOwnCluster: repository.isOwnCluster,
     outvoted: choice.outvoted.map(({ name }) => name),
     owners: ownersOf(repository, pieces, scope),

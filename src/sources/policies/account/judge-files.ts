@@ -38,6 +38,7 @@ export function judgeFile(sides: Sides, name: string, templates: ReadonlySet<str
   if (unreadBefore.length > 0) return { cause: 'unread-source' }
   if (sides.some((side) => filesWithObjects(side).has(name)))
     return { cause: readers.some(({ slots }) => slots[0]?.kind === 'chart') ? 'rendered' : 'same-objects' }
+  if (sides.some((side) => isUnrenderedValueFile(side, name))) return { cause: 'unread-source' }
   if (readers.length > 0) return { cause: 'rendered' }
   const isData = sides.some((side) => separateFilesOf(side).has(name)) && ![old, next].every(isManifestOrEmpty)
   if (generatesManifests.test(name) && !isSideline(name))
@@ -74,6 +75,16 @@ function readersOf(repository: GroupedRepository, name: string): readonly Piece[
 function unreadReadersOf(repository: GroupedRepository, name: string): readonly Piece[] {
   return readersOf(repository, name).filter(({ failures }) =>
     failures.some(({ file }) => file === undefined || relative(repository.root, file) === name),
+  )
+}
+
+/** True for a file that fits the values of a chart around it, and with which nothing has rendered that chart. */
+function isUnrenderedValueFile(repository: GroupedRepository, name: string): boolean {
+  const hasFile = (files: readonly string[] = []): boolean =>
+    files.some((file) => relative(repository.root, file) === name)
+  return (
+    readersOf(repository, name).some(({ values }) => hasFile(values?.unused)) &&
+    !repository.pieces.some(({ values }) => hasFile(values?.given))
   )
 }
 
