@@ -8,8 +8,10 @@ import type { Meta } from '#objects/model/meta'
 import { decisionsAnnotation } from '#objects/model/policy-kinds'
 import type { Access } from '#policies/access/access'
 import { allowedBy } from '#policies/access/access-line'
+import { accessOf, type EditablePolicy } from '#policies/access/access-of'
 import { printAccess } from '#policies/access/access-text'
-import { gate } from '#policies/final/gate'
+import { haveSameMeaning, nameOfPolicy } from '#policies/files/deployed-state'
+import { type GatedEdit, gate } from '#policies/final/gate'
 import { findAdmittedDenial } from '#policies/final/gate-denials'
 import { carrierOf, hasSameLines, rejectOverfullCopy, wantedCopyOf } from '#policies/print/copy-decisions'
 import { writeCopy } from '#policies/print/write-copy'
@@ -84,7 +86,9 @@ function rejectUnchosenRules(
   { namespace, lines, withdrawn }: NamespaceWrite,
 ): void {
   const [old = [], next = []] = [before, after].map((workspace) => policiesInFiles(workspace, namespace))
-  const [unchosen] = gate({ before: old, after: next, allowed: allowedBy(linesOfPermits(lines.permits)), withdrawn })
+  const [unchosen] = gate(
+    withoutUnchanged({ before: old, after: next, allowed: allowedBy(linesOfPermits(lines.permits)), withdrawn }),
+  )
   if (unchosen !== undefined)
     throw badRequest(
       `no file was changed, because the edit would also ${unchosen.isOpened ? 'open' : 'close'} ${printAccess(unchosen)} in ${printRef(unchosen.policy)}; edit the policy by hand`,
@@ -98,6 +102,21 @@ function rejectUnchosenRules(
     throw badRequest(
       `no file was changed, because ${printRef(admitted.rule.policy)} would admit ${printAccess(admitted.rule)}, which ${admitted.denial.place} denies; edit the policy by hand`,
     )
+}
+
+/** A policy that both versions have opens and closes nothing, but it can contain a rule that another one gains or loses. */
+function withoutUnchanged({ before, after, allowed, withdrawn }: GatedEdit): GatedEdit {
+  const old = new Map(before.map((policy) => [nameOfPolicy(policy), policy]))
+  const unchanged = after.filter((policy) => haveSameMeaning(policy, old.get(nameOfPolicy(policy))))
+  const names = new Set(unchanged.map(nameOfPolicy))
+  const isChanged = (policy: EditablePolicy): boolean => !names.has(nameOfPolicy(policy))
+  const kept = accessOf(unchanged)
+  return {
+    before: before.filter(isChanged),
+    after: after.filter(isChanged),
+    allowed: [...kept, ...allowed],
+    withdrawn: [...kept, ...withdrawn],
+  }
 }
 
 /** Returns the namespaces whose default deny has another copy of the decisions than their files. */
