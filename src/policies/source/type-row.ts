@@ -34,11 +34,11 @@ export function withRow(
   setting: LinesSetting,
 ): Workspace {
   const text = printRow(row)
-  const isSame = (stored: StoredRow): boolean =>
-    stored.row.verb === row.verb && printRowSet(stored.row) === printRowSet(row)
+  const set = printRowSet(row)
+  const isSame = (stored: StoredRow): boolean => stored.row.verb === row.verb && printRowSet(stored.row) === set
   const files = filesOfNamespaces(workspace, namespaces).map((file) => withAddedRow(file, text))
   // The line is not in the user's file yet, so a mistake is that of the command.
-  return defineWords(withStoredFiles(workspace, files), (stored) => isSame(stored) && printRowSet(row), setting)
+  return defineWords(withStoredFiles(workspace, files), (stored) => isSame(stored) && set, setting)
 }
 
 export function filesOfNamespaces(workspace: Workspace, namespaces: readonly string[]): readonly StoredFile[] {

@@ -185,31 +185,38 @@ export async function tracePolicies(root: string, options: TraceOptions): Promis
 function piecesOf(delivery: Delivery, tracer: Tracer): readonly Piece[] {
   const root = tracer.layout.boundary.directory
   const slots = slotsOf(delivery, tracer.layout)
-  if (delivery.by !== undefined || slots.some(({ kind }) => kind !== 'plain')) return [pieceOf(delivery, slots, tracer)]
+  const objects = objectsOf(delivery)
+  if (delivery.by !== undefined || slots.some(({ kind }) => kind !== 'plain'))
+    return [pieceOf(delivery, { slots, objects }, tracer)]
+  const slotOf = new Map(slots.flatMap((slot) => slot.files.map((file) => [file, slot] as const)))
+  const bySlot = groupBy(objects, ({ origin }) => slotOf.get(origin.file))
   // Nothing shows that the plain files of two directories are applied together.
   return slots
     .filter(({ directory }) => !isWithin(ownDirectoryOf(root), directory))
     .map((slot) => ({
-      ...pieceOf(delivery, [slot], tracer, new Set(slot.files)),
+      ...pieceOf(delivery, { slots: [slot], objects: bySlot.get(slot) ?? [] }, tracer, new Set(slot.files)),
       entry: `${relative(root, slot.directory) || '.'}/`,
     }))
 }
 
-/** Builds the piece of a delivery. With `files`, the piece has only their objects. */
+function objectsOf({ parts }: Delivery): readonly RawObject[] {
+  return parts
+    .filter((part) => 'text' in part)
+    .flatMap(({ text, installed }) =>
+      text.value.map((one) =>
+        installed && !namespaceOf(one) && one.kind !== 'Namespace' ? inNamespace(one, installed.namespace) : one,
+      ),
+    )
+}
+
+/** Builds the piece of a delivery. With `files`, the piece has only their failures. */
 function pieceOf(
   { entry, by, definedIn, parts }: Delivery,
-  slots: readonly Slot[],
+  { slots, objects }: Pick<Piece, 'slots' | 'objects'>,
   tracer: Tracer,
   files?: ReadonlySet<string | undefined>,
 ): Piece {
   const units = parts.filter((part) => 'text' in part)
-  const objects = units.flatMap(({ text, installed }) =>
-    text.value
-      .filter(({ origin }) => files?.has(origin.file) ?? true)
-      .map((one) =>
-        installed && !namespaceOf(one) && one.kind !== 'Namespace' ? inNamespace(one, installed.namespace) : one,
-      ),
-  )
   const unrendered = parts.flatMap((part) =>
     'reason' in part
       ? {

@@ -1,6 +1,7 @@
 /** Follows Flux and Argo CD objects from each entry point, and combines what they deploy to one cluster. */
 
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { kindTable } from '#objects/manifests/kind-table'
 import { posix } from '#system/paths'
 import { sourceFinding } from '../findings'
@@ -37,13 +38,14 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
   const all = [...parts.rendered, ...parts.files]
   // A unit of several plain files has no path of its own.
   const fileOf = new Map(parts.files.flatMap(({ name, text }) => text.value.map((object) => [object, name] as const)))
-  const targetsIn = (part: UnitOrSkipped, lookUp = lookUpIn([part])): readonly GitOpsTarget[] =>
+  const targetsWith = (part: UnitOrSkipped, lookUp: ObjectsOfKind): readonly GitOpsTarget[] =>
     ('text' in part ? part.text.value : []).flatMap((object) =>
       object.kind === 'ApplicationSet' && object.apiVersion.startsWith('argoproj.io/')
         ? expandApplicationSet(object, parts.directories)
         : (parts.helmfileTargets.get(object) ??
           gitOpsTargetsOf(object, lookUp, locatingPushed(parts, fileOf.get(object) ?? part.name))),
     )
+  const targetsIn = memoize((part: UnitOrSkipped) => targetsWith(part, lookUpIn([part])))
   const targeted = new Set<UnitOrSkipped>()
   const reached = new Set<UnitOrSkipped>()
   const deployers = new Set(all.filter(({ name }) => parts.isInEntry(name)))
@@ -94,7 +96,7 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
         lookUpIn([unit, ...deployed.map((one) => one.unit).reverse(), ...(kind.endsWith('Repository') ? all : [])])(
           kind,
         )
-      for (const target of targetsIn(unit, lookUp)) {
+      for (const target of targetsWith(unit, lookUp)) {
         // A repeated target ends a cycle. Its namespace can change on each pass, but only a finite number of times.
         const key = JSON.stringify(target)
         if (seen.has(key)) continue

@@ -183,8 +183,9 @@ export function isManifest(text: string): boolean {
   if (found.length === 0 || outermost > 0)
     if ([/^apiVersion: *["']?(?:[\w.-]+\/)?v\d/m, /^metadata:/m, /^spec:/m].every((field) => field.test(text)))
       return true
-  const known = [...kindTable.keys()].map((kind) => kind.toLowerCase())
   return found.some(
-    ({ depth, kind }) => depth === outermost && (/^[A-Z]/.test(kind) || known.includes(kind.toLowerCase())),
+    ({ depth, kind }) => depth === outermost && (/^[A-Z]/.test(kind) || lowercaseKinds.has(kind.toLowerCase())),
   )
 }
+
+const lowercaseKinds = new Set([...kindTable.keys()].map((kind) => kind.toLowerCase()))
