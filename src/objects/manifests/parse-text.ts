@@ -5,6 +5,7 @@ import type { Gap } from '#objects/model/gap'
 import { manifestFinding } from './findings'
 import { clusterDumpGaps } from './gaps/dump-format'
 import { unparsableGap } from './gaps/unparsable-text'
+import { type DefersRules, parseWithDeferredRules } from './text/defer-rules'
 import { type CollectedObjects, collectObjects } from './text/flatten-lists'
 import { parseDocument } from './text/parse-document'
 import { type JsonError, type JsonText, parseJson } from './text/parse-json'
@@ -25,7 +26,7 @@ export type ParsedText = Parsed<readonly RawObject[]> & {
 const remedy = 'write the objects into it, for example with kubectl get pods,services -A -o yaml'
 
 /** `file` is the name used in findings. */
-export function parseManifestText(marked: string, file: string): ParsedText {
+export function parseManifestText(marked: string, file: string, defersRules?: DefersRules): ParsedText {
   const text = marked.replaceAll(/^\ufeff/gm, '')
   const gathered: CollectedObjects = {
     objects: [],
@@ -35,16 +36,23 @@ export function parseManifestText(marked: string, file: string): ParsedText {
     listKinds: new Set(),
     gaps: [],
   }
-  const result = parseInto(text, file, gathered)
+  const result = parseInto(text, { file, gathered, defersRules })
   const gaps = [...gathered.gaps, ...clusterDumpGaps(gathered.objects, gathered.listKinds, file)]
   return gaps.length === 0 ? result : { ...result, gaps }
 }
 
-function parseInto(original: string, file: string, gathered: CollectedObjects): ParsedText {
+type TextContext = {
+  readonly file: string
+  readonly gathered: CollectedObjects
+  readonly defersRules: DefersRules | undefined
+}
+
+function parseInto(original: string, context: TextContext): ParsedText {
+  const { file, gathered } = context
   const clean = /^\s*[[{]/.test(original) ? parseJson(original) : undefined
   if (clean !== undefined && 'length' in clean) return gatherJson(clean, file, gathered)
   const { text, findings, gaps } = stripTerminalNoise(original, file)
-  const result = parseStripped(text, file, gathered)
+  const result = parseStripped(text, context)
   for (const gap of gaps) gathered.gaps.push(gap)
   return { ...result, findings: [...findings, ...result.findings] }
 }
@@ -56,7 +64,8 @@ function gatherJson(values: readonly JsonText[], file: string, gathered: Collect
   return parsed(gathered, file)
 }
 
-function parseStripped(text: string, file: string, gathered: CollectedObjects): ParsedText {
+function parseStripped(text: string, context: TextContext): ParsedText {
+  const { file, gathered } = context
   const first = firstCharacter(text)
   if (first === '') return refuse('empty', `it is empty; ${remedy}`)
   const known = recognizeText(text)
@@ -67,22 +76,21 @@ function parseStripped(text: string, file: string, gathered: CollectedObjects): 
   if (json?.isCut) {
     return refuse('cut-short', `the JSON ends too early, at ${json.place} (${json.reason}); write the whole file again`)
   }
-  return parseDocuments(splitYaml(text), { file, json, gathered })
-}
-
-type DocumentContext = {
-  readonly file: string
-  readonly json: JsonError | undefined
-  readonly gathered: CollectedObjects
+  return parseDocuments(splitYaml(text), context, json)
 }
 
 /** `json` is the JSON parse error of text that looks like JSON. It is reported if YAML parsing fails too. */
-function parseDocuments(documents: readonly YamlDocument[], { file, json, gathered }: DocumentContext): ParsedText {
+function parseDocuments(
+  documents: readonly YamlDocument[],
+  { file, gathered, defersRules }: TextContext,
+  json: JsonError | undefined,
+): ParsedText {
   if (documents.length === 0) return refuse('empty', `it contains only comments; ${remedy}`)
   const broken: Finding[] = []
   let used = 0
   for (const document of documents) {
-    const { value, itemLines, problems, duplicates = [] } = parseDocument(document)
+    const deferred = defersRules && parseWithDeferredRules(document, defersRules)
+    const { value, itemLines, problems, duplicates = [] } = deferred ?? parseDocument(document)
     for (const problem of problems) {
       broken.push(brokenPart(problem, file))
       gathered.gaps.push(unparsableGap(problem.text, { file, line: problem.line }))

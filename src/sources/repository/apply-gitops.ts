@@ -4,6 +4,7 @@ import { printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { isRecord } from '#base/json'
 import { kindTable } from '#objects/manifests/kind-table'
+import { hasDeferredRules } from '#objects/manifests/text/defer-rules'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Gap } from '#objects/model/gap'
 import { isNetworkPolicy, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
@@ -92,7 +93,7 @@ function gapOfPolicy(policy: RawObject): Gap {
 
 export function isTemplate({ kind, value }: RawObject): boolean {
   if (!kindTable.has(kind) || valueAtPath(value, 'metadata', 'uid') !== undefined) return false
-  return getOrAdd(templates, value, () => hasPlaceholder(kind, value))
+  return !hasDeferredRules(value) && getOrAdd(templates, value, () => hasPlaceholder(kind, value))
 }
 
 /** Each step that reads a repository tests its objects again. */
