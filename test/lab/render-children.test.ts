@@ -1,11 +1,12 @@
 /** A large kustomization that only lists others is rendered child by child, with the result of one run of Kustomize. */
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { loadAll } from 'js-yaml'
 import { expect, test } from 'vitest'
 import { sortedJson } from '#base/json'
 import { readAsSingleUnit } from '#sources/repository/read-as-one'
+import { fuzzFactor, type Random, randomOf, seedOfRun } from '../random/random'
 import { describeLab } from './describe-lab'
 import { checkPath, type Files, useRenderTools, writeTree } from './repository-fixtures'
 
@@ -27,6 +28,26 @@ function largeTree(more: Files = {}, entries: readonly string[] = []): string {
     'kustomization.yaml': JSON.stringify({ resources: ['apps/a', 'apps/b', 'apps', ...entries] }),
     ...more,
   })
+}
+
+/** A child can generate, rename or move the ConfigMap that the pod of a sibling uses. */
+function randomChild(random: Random, child: string): Files {
+  const [namespace, name] = [random.pick(['a', 'b']), random.pick(['settings', 'flags', 'limits', 'keys'])]
+  const envFrom = [{ configMapRef: { name: random.pick(['settings', 'flags']) } }]
+  const spec = { containers: [{ name: 'main', image: 'app:1', envFrom }] }
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: child, namespace }, spec }
+  const configMap = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace } }
+  const fields = random.pick([
+    { resources: ['pod.yaml'] },
+    { resources: ['pod.yaml'], configMapGenerator: [{ name, namespace, literals: [`CHILD=${child}`] }] },
+    { resources: ['pod.yaml', 'map.yaml'], namePrefix: `${child}-` },
+    { resources: ['pod.yaml', 'map.yaml'], namespace: random.pick(['a', 'b']) },
+  ])
+  return {
+    [`${child}/kustomization.yaml`]: JSON.stringify(fields),
+    [`${child}/pod.yaml`]: JSON.stringify(pod),
+    ...(fields.resources.includes('map.yaml') && { [`${child}/map.yaml`]: JSON.stringify(configMap) }),
+  }
 }
 
 const renderedIn = async (root: string): Promise<readonly unknown[]> =>
@@ -64,6 +85,18 @@ describeLab('a large kustomization', () => {
     const whole = execFileSync('kubectl', ['kustomize', root], { encoding: 'utf8' })
     expect(whole).toMatch(/configMapRef:\s+name: settings-\w{10}/)
     expect(sorted(await renderedIn(root))).toEqual(sorted(loadAll(whole)))
+  })
+
+  test('has the objects of one run of Kustomize, or fails like it, for random children', async () => {
+    for (let seed = seedOfRun(); seed < seedOfRun() + 4 * fuzzFactor; seed++) {
+      const random = randomOf(seed)
+      const children = ['one', 'two', 'three', 'four']
+      const root = largeTree(Object.assign({}, ...children.map((child) => randomChild(random, child))), children)
+      const whole = spawnSync('kubectl', ['kustomize', root], { encoding: 'utf8' })
+      if (whole.status === 0)
+        expect(sorted(await renderedIn(root)), `seed ${seed}`).toEqual(sorted(loadAll(whole.stdout)))
+      else expect(await checkPath(root), `seed ${seed}`).toEqual({ err: expect.stringContaining('kustomize') })
+    }
   })
 
   test('renders only the child that has changed', async () => {
