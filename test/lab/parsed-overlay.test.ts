@@ -18,7 +18,7 @@ describeLab('a write in an overlay', () => {
 
   // Kustomize renders a small overlay whole, so the proof of the edit has each policy again.
   test.for(writes)('policy %s parses each file and workload once, and each policy once per render', async (words) => {
-    const expected = { files: policies + workloads, policies: 2 * policies, workloads }
+    const expected = { files: policies + workloads, rules: 0, policies: 2 * policies, workloads: 0 }
     expect(await parsesOfOthers(top, 'overlay', words)).toEqual(expected)
   })
 })

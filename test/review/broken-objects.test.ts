@@ -94,3 +94,14 @@ test.for([
   cluster.write('policies/apps/db.yaml', deployment(metadata))
   expect((await cluster.run('policy', ...block, './policies')).code).toBe(status)
 })
+
+test.for([
+  ['shop', 2],
+  ['blog', 0],
+] as const)('broken rules in a policy file of %s give policy block status %i', async ([namespace, status]) => {
+  const cluster = await closedCluster()
+  const spec = 'spec:\n  podSelector: {}\n  ingress:\n    - ports: ['
+  cluster.write(`policies/${namespace}/vendor.yaml`, policyIn(namespace).replace('spec: [', spec))
+  expect((await cluster.run('policy', ...block, './policies')).code).toBe(status)
+  expect((await cluster.run('policy', 'compile', './policies', '--check')).code).toBe(2)
+})

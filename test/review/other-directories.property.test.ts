@@ -1,7 +1,8 @@
 /**
  * `policy allow`, `block` and `remove` expand only the plain lines of their ends, and parse only the policies that they judge.
- * They must do the same as in a copy whose other lines are not plain, with and without manifests beside the policies.
+ * They must do the same as in a copy in which they read everything, with and without manifests beside the policies.
  * The review of all namespaces must write the same rules for the same pattern, and give a recorded call the same verdict.
+ * So must `policy eval`, `policy reach` and `explain`.
  * An independent evaluator must confirm each success, and compiling the whole directory anew must change no further file.
  */
 import {
@@ -122,35 +123,45 @@ function addStrayFiles(random: Random): void {
   }
 }
 
-/** The field `answered` changes no rule, and makes Portolan expand a line as it does a denial. */
-async function run(verb: string, call: Call, expandsAll: boolean) {
+/** A policy with a backslash, even in a comment, is parsed at once. */
+const backslash = '# \\\n'
+
+/**
+ * The field `answered` changes no rule, and makes Portolan expand a line as it does a denial.
+ * The objects of `--from` are read whole.
+ */
+async function run(verb: string, call: Call, readsAll: boolean) {
   rmSync(directory, { recursive: true, force: true })
   cpSync(compiled, directory, { recursive: true })
   const others = namespaces.filter((name) => ![call.client, call.server].some(({ namespace }) => namespace === name))
-  for (const path of expandsAll ? others.map((name) => join(directory, name, 'portolan-access.txt')) : [])
+  for (const folder of readsAll ? others.map((name) => join(directory, name)) : []) {
+    const path = join(folder, 'portolan-access.txt')
     writeFileSync(path, readFileSync(path, 'utf8').replaceAll(/by=(?:bulk|id)/g, '$& answered=whole'))
-  const result = await runWords(['policy', verb, ...wordsOf(call), directory])
+    for (const name of readdirSync(folder).filter((one) => one.endsWith('networkpolicy.yaml')))
+      appendFileSync(join(folder, name), backslash)
+  }
+  const objects = readsAll && existsSync(join(directory, 'apps')) ? ['--from', directory] : []
+  const result = await runWords(['policy', verb, ...wordsOf(call), directory, ...objects])
   return { ...result, files: readFiles() }
 }
 
-function readFiles(): Files {
-  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+function readFiles(root = directory): Files {
+  const files = readdirSync(root, { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.(?:yaml|txt)$/.test(name))
-    .map((name) => [name, readFileSync(join(directory, name), 'utf8').replaceAll(' answered=whole', '')] as const)
-  return new Map(files)
+    .map((name) => [name, readFileSync(join(root, name), 'utf8')] as const)
+  return new Map(files.map(([name, text]) => [name, text.replaceAll(' answered=whole', '').replace(backslash, '')]))
 }
 
 function review(...flags: readonly string[]): Promise<CapturedOutput> {
   return runWords(['policy', 'review', directory, '-A', ...flags, '-o', 'json'])
 }
 
-/** Returns the files that the review writes for the same pattern, unless it refuses that. It has no `--block`. */
+/** Returns the files that the review writes for the same pattern, unless it refuses that. It has no `--block`, whose rules are those of `--remove`. */
 async function decideInReview(verb: string, call: Call): Promise<Files | undefined> {
-  if (verb === 'block') return undefined
   rmSync(directory, { recursive: true, force: true })
   cpSync(compiled, directory, { recursive: true })
   const objects = existsSync(join(directory, 'apps')) ? [] : ['--from', manifests]
-  const { code } = await review(...objects, `--${verb}`, wordsOf(call).join(' -> '))
+  const { code } = await review(...objects, verb === 'allow' ? '--allow' : '--remove', wordsOf(call).join(' -> '))
   return code === 2 ? undefined : readFiles()
 }
 
@@ -213,6 +224,20 @@ async function isDeniedInReview({ client, server, port }: Call): Promise<boolean
   return lacksRule || summary.denials.some((denial) => denial.title === title && denial.result === 'fails')
 }
 
+/** Returns whether `policy eval`, `policy reach` and `explain` find that the call works. */
+async function askAbout(call: Call): Promise<readonly boolean[]> {
+  const [client = '', server = ''] = wordsOf(call)
+  const inputs = ['--from', manifests, ...namespaces.flatMap((name) => ['--from', join(directory, name)])]
+  const questions = [
+    ['policy', 'eval', client.replace('/', '/deployment/'), server.replace('/', '/deployment/')],
+    ['policy', 'reach', `${client} -> ${server}`],
+    ['explain', client, server],
+  ]
+  const results: boolean[] = []
+  for (const words of questions) results.push((await runWords([...words, ...inputs])).code === 0)
+  return results
+}
+
 async function listOutdatedFiles(root: string): Promise<readonly string[]> {
   const { out } = await runWords(['policy', 'compile', root, '--check', '-o', 'json'])
   return JSON.parse(out).outdated.map((path: string) => relative(root, path))
@@ -240,7 +265,12 @@ test('a command on one connection has the files and the verdict of the whole dir
       expect(outdated, title).toEqual(expect.arrayContaining([...(await listOutdatedFiles(directory))]))
       const isAllowed = allowedCallsIn(result.files).includes(wordsOf(call).join(' '))
       if (verb !== 'remove') expect(isAllowed, title).toBe(verb === 'allow')
+      if (verb === 'block') {
+        const kept = allowedCallsIn(readFiles(compiled)).filter((one) => one !== wordsOf(call).join(' '))
+        expect(allowedCallsIn(result.files), title).toEqual(kept)
+      }
       expect(await isDeniedInReview(call), title).toBe(!isAllowed)
+      expect(await askAbout(call), title).toEqual([isAllowed, isAllowed, isAllowed])
     }
   }
   expect(codes).toContain(0)

@@ -51,8 +51,8 @@ export async function writeClosedCluster(top: string): Promise<void> {
     expect((await runWords(['policy', ...words, join(closed, 'policies')])).code).toBe(0)
 }
 
-/** The number of files whose text was parsed, and of the policies and workloads whose fields were. */
-type Parses = Readonly<Record<'files' | 'policies' | 'workloads', number>>
+/** The number of files that were opened, of the policies whose rules were parsed as YAML, and of the policies and workloads whose fields were. */
+type Parses = Readonly<Record<'files' | 'rules' | 'policies' | 'workloads', number>>
 
 async function countParses(words: readonly string[]): Promise<Parses> {
   const session = new Session()
@@ -67,7 +67,12 @@ async function countParses(words: readonly string[]): Promise<Parses> {
         (sum, { functionName, ranges }) => sum + (functionName === name ? (ranges[0]?.count ?? 0) : 0),
         0,
       )
-    return { files: callsOf('parseManifestText'), policies: callsOf('parseSpec'), workloads: callsOf('parseWorkload') }
+    return {
+      files: callsOf('parseManifestText'),
+      rules: callsOf('parseRulesAt'),
+      policies: callsOf('parseSpec'),
+      workloads: callsOf('parseWorkload'),
+    }
   } finally {
     session.disconnect()
   }
@@ -100,6 +105,7 @@ export async function parsesOfOthers(top: string, layout: Layout, words: readonl
   const among = await countParses(['policy', ...words, prepare(top, layout, others)])
   return {
     files: among.files - alone.files,
+    rules: among.rules - alone.rules,
     policies: among.policies - alone.policies,
     workloads: among.workloads - alone.workloads,
   }

@@ -7,6 +7,7 @@ import type { Renaming } from '#policies/check/check-renamed'
 import type { TypedConnection } from '#policies/check/verdict'
 import { parsePattern, parsePatternEnd } from '#policies/patterns/parse-pattern'
 import type { Pattern } from '#policies/patterns/pattern'
+import { podEndsOf } from '#policies/patterns/pattern'
 import { hasArrow, withServiceWord } from '#policies/patterns/typed-text'
 import { anyValue } from '#policies/record/required-labels'
 import { closeNamespaces } from '#policies/source/close-namespace'
@@ -57,6 +58,13 @@ export function commandOfAction(action: LinesAction, reason: string | undefined)
     default:
       return (workspace, setting) => compileSource(workspace, setting)
   }
+}
+
+/** Returns the namespace of each end that has pods, as a glob. It is undefined if the command is about all. */
+export function namespacesOfAction(action: LinesAction): readonly string[] | undefined {
+  if (!('connection' in action)) return undefined
+  const pattern = undefinedOnError(() => parseConnectionOf(action.kind, action.connection))
+  return pattern && podEndsOf(pattern).map(({ namespace }) => namespace)
 }
 
 function parseConnectionOf(command: string, connection: TypedConnection): Pattern {

@@ -1,14 +1,18 @@
 /** Reads the objects for a command on the lines: those that the user names, or else the manifests, or else the cluster. */
 
 import { Failure } from '#base/failure'
+import { once } from '#base/memoize'
 import { escapeControlCharacters } from '#base/text'
 import type { LoadedObjects } from '#cli/input/read-inputs-objects'
-import type { Context } from '#diagnosis/context/context'
+import { type Context, createContext } from '#diagnosis/context/context'
 import { QueryError } from '#diagnosis/context/query-error'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { meshOf } from '#network/istio/enrollment'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import { createAssessor } from '#policies/assessment/assess-cluster'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
 import { knownObjectsOf } from '#policies/review/known-objects'
+import { knownObjectsOfEnds, objectsOfEnds } from '#policies/review/objects-of-ends'
 import type { KnownObjects } from '#policies/source/lines-setting'
 import { findRoot } from '#sources/policies/find-root'
 import type { ReadOptions } from '#sources/read-text'
@@ -16,18 +20,20 @@ import { relative } from '#system/paths'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
 import type { Io } from '../io'
 import { namesObjects } from './names-objects'
-import { type OwnObjectFlags, readOwnObjects } from './read-own-objects'
+import { type OwnObjectFlags, type OwnObjects, readOwnObjects } from './read-own-objects'
 
 /** `manifests` is the result of `findManifests`. */
 export type ObjectPlaces = Pick<ReadOptions, 'parse' | 'readBytes'> & {
   readonly directory: string
   readonly manifests: string | undefined
+  /** The namespaces of a command on one connection, as globs. */
+  readonly ends?: readonly string[] | undefined
 }
 
 /** Only a command that cannot succeed without objects tries the current context of the kubeconfig. */
 export async function readKnownObjects(
   io: Io,
-  { directory, manifests, ...reading }: ObjectPlaces,
+  { directory, manifests, ends, ...reading }: ObjectPlaces,
   flags: ContextFlags,
   isRequired: boolean,
 ): Promise<KnownObjects> {
@@ -41,11 +47,17 @@ export async function readKnownObjects(
       )
     return objects
   }
-  const objects = namesObjects(flags)
-    ? await readNamed()
-    : ((await readManifests(manifests ?? directory, { ...flags, ...reading })) ??
-      (isRequired ? await readCluster() : undefined))
-  return knownObjectsAmong(io, flags, objects)
+  if (namesObjects(flags)) return knownObjectsAmong(io, flags, await readNamed())
+  const select = ends?.length === 2 ? (all: readonly RawObject[]) => objectsOfEnds(all, ends) : undefined
+  const own = await readManifests(manifests ?? directory, { ...flags, ...reading, select })
+  if (own === undefined) return knownObjectsAmong(io, flags, isRequired ? await readCluster() : undefined)
+  const { objects, loadAll } = own
+  if (ends === undefined || loadAll === undefined) return knownObjectsAmong(io, flags, objects)
+  warnOfUnread(io, objects)
+  const context = await buildQueryContext(io, flags, { objects })
+  const ofAll = once(() => knownObjectsIn(createContext(loadAll(), context.options)))
+  // A call in a mesh can pass a waypoint in any namespace.
+  return meshOf(context.cluster) === undefined ? knownObjectsOfEnds(ends, knownObjectsIn(context), ofAll) : ofAll()
 }
 
 export async function knownObjectsAmong(
@@ -53,11 +65,15 @@ export async function knownObjectsAmong(
   flags: ContextFlags,
   objects: LoadedObjects | undefined,
 ): Promise<KnownObjects> {
-  // The workload that a line names can be in such a file.
+  warnOfUnread(io, objects)
+  return knownObjectsIn(await buildQueryContext(io, flags, { objects }))
+}
+
+/** The workload that a line names can be in such a file. */
+function warnOfUnread(io: Io, objects: LoadedObjects | undefined): void {
   for (const { code, severity, origin, message } of objects?.findings ?? [])
     if ((code === 'source.unreadable-file' || code === 'manifest.broken-document') && severity !== 'info')
       io.err(`warning: ${escapeControlCharacters(`${origin?.file}: ${message}`)}\n`)
-  return knownObjectsIn(await buildQueryContext(io, flags, { objects }))
 }
 
 export function knownObjectsIn(context: Context): KnownObjects {
@@ -70,11 +86,11 @@ export function knownObjectsIn(context: Context): KnownObjects {
 }
 
 /** A directory with only policies can be part of a repository that has the workloads. */
-async function readManifests(directory: string, flags: OwnObjectFlags): Promise<LoadedObjects | undefined> {
+async function readManifests(directory: string, flags: OwnObjectFlags): Promise<OwnObjects | undefined> {
   const own = await orNothing(readOwnObjects(directory, flags))
-  if (own !== undefined) return own.objects
+  if (own !== undefined) return own
   const root = await findRoot(directory)
-  return relative(root, directory) === '' ? undefined : (await orNothing(readOwnObjects(root, flags)))?.objects
+  return relative(root, directory) === '' ? undefined : orNothing(readOwnObjects(root, flags))
 }
 
 /** The command then says what it could not check. */

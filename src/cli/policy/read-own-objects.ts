@@ -2,30 +2,43 @@
 
 import { badArgument } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
+import { buildCluster } from '#objects/manifests/build-cluster'
+import type { ParsedText } from '#objects/manifests/parse-text'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import { isDirectory } from '#sources/optional-files'
 import { findRoot } from '#sources/policies/find-root'
 import { pairTrees, pathsInBase } from '#sources/policies/pair-trees'
-import { readFrom } from '#sources/read-from'
+import { objectSourceAt } from '#sources/read-from'
 import type { ReadOptions } from '#sources/read-text'
+import { progressFromOptions } from '#sources/read-text'
 import { basename, relative, resolve } from '#system/paths'
 import type { LoadedObjects } from '../input/read-inputs-objects'
 
 export type OwnObjectFlags = Pick<ReadOptions, 'charts' | 'download' | 'values' | 'parse' | 'readBytes'> & {
+  /** Chooses the objects that are parsed at once. */
+  readonly select?: ((objects: readonly RawObject[]) => readonly RawObject[]) | undefined
   readonly base?: string
   readonly namespace?: string | undefined
   readonly allNamespaces?: boolean
 }
 
+/** `doubts` name what could not be read. `loadAll` is set if `objects` has only a selection. */
+export type OwnObjects = {
+  readonly objects: LoadedObjects
+  readonly doubts: readonly string[]
+  readonly loadAll: (() => LoadedObjects) | undefined
+}
+
 /**
  * Reads the cluster's objects from the repository itself.
- * For a change, the objects are those of its base. `doubts` name what was left out.
+ * For a change, the objects are those of its base.
  * With `namesRoot`, the error for a directory without workloads has the review of the repository around it.
  */
 export async function readOwnObjects(
   directory: string,
   flags: OwnObjectFlags,
   { namesRoot = false } = {},
-): Promise<{ readonly objects: LoadedObjects; readonly doubts: readonly string[] }> {
+): Promise<OwnObjects> {
   const { base, charts, download, values, parse, readBytes } = flags
   const trees = base === undefined ? undefined : await pairTrees(base, directory)
   const path = trees?.base.directory ?? directory
@@ -33,7 +46,7 @@ export async function readOwnObjects(
     throw badArgument(
       `${path} is not a directory; name the directory of your manifests, or add --context, --from, --broker or --flows`,
     )
-  const { value: cluster, findings } = await readFrom([path], {
+  const source = objectSourceAt(path, {
     charts,
     download,
     values: trees === undefined ? values : pathsInBase(values, trees.base, trees.head),
@@ -43,6 +56,10 @@ export async function readOwnObjects(
     // A chart that is the directory itself gets its release name from the head on both sides.
     rootName: trees && basename(resolve(trees.head.directory)),
   })
+  const read = await source(progressFromOptions({}))
+  const selected = flags.select?.(read.value) ?? read.value
+  const objects = loadObjects(read, selected)
+  const { cluster, findings } = objects
   const doubts = findings
     .filter(({ code }) => code === 'source.unit-skipped' || code === 'source.unresolved-variable')
     .map(({ origin, message, hint }) => `${origin ? `${origin.file}: ` : ''}${message}${hint ? `; ${hint}` : ''}`)
@@ -58,7 +75,12 @@ export async function readOwnObjects(
         'To review recorded traffic, add --broker or --flows FILE.',
       ].join('\n'),
     )
-  return { objects: { cluster, findings, namespace: 'default' }, doubts }
+  return { objects, doubts, loadAll: selected.length < read.value.length ? () => loadObjects(read) : undefined }
+}
+
+function loadObjects({ value, findings, gaps = [] }: ParsedText, selected = value): LoadedObjects {
+  const built = buildCluster(selected, { gaps })
+  return { cluster: built.value, findings: [...findings, ...built.findings], namespace: 'default' }
 }
 
 async function adviceOnRoot(directory: string, flags: OwnObjectFlags): Promise<readonly string[]> {

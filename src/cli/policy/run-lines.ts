@@ -3,6 +3,7 @@
 import { readFile } from 'node:fs/promises'
 import { decodeBytes } from '#base/decode-bytes'
 import { badArgument, undefinedOnError } from '#base/failure'
+import { matchesGlob } from '#base/glob'
 import { shellCommand } from '#base/shell-command'
 import { escapeControlCharacters } from '#base/text'
 import { terminalStyle } from '#cli/io'
@@ -35,7 +36,7 @@ import type { ContextFlags } from '../input/read-context'
 import type { Io } from '../io'
 import { isDataFormat, printData } from '../output'
 import { withRepair } from './conflict-repair'
-import { commandOfAction } from './lines-command'
+import { commandOfAction, namespacesOfAction } from './lines-command'
 import { namesObjects } from './names-objects'
 import type { ObjectPlaces } from './read-known-objects'
 import { tuneCompilerForRepository } from './tune-v8'
@@ -51,8 +52,10 @@ export async function runLines(
   const command = commandOfAction(action, flags.reason)
   const further = action.kind === 'close' ? action.namespaces : []
   const { charts, download, values } = flags
+  const ends = namespacesOfAction(action)
+  const isOther = ends && ((namespace: string): boolean => !ends.some((end) => matchesGlob(end, namespace)))
   // The command reads the manifests for the policies, for the objects, and for the proof of its edit.
-  const parse = createPolicyParser(() => true)
+  const parse = createPolicyParser(() => true, isOther)
   const reading = { charts, download, values, parse, snapshots: await snapshotsAmong(flags.from) }
   tuneCompilerForRepository(directory)
   const { today, commandOf, compileCommand } = settingOfDirectory(directory)
@@ -63,7 +66,7 @@ export async function runLines(
     if (!('connection' in action) && action.kind !== 'close') rejectEmptyDirectory(workspace, directory)
     if (base !== undefined) io.err(noteOnSharedBase(base))
     io.onStep?.('compiling and checking the lines')
-    const places = { directory, manifests: findManifests(store.repository), ...store.reading }
+    const places = { directory, manifests: findManifests(store.repository), ends, ...store.reading }
     const outcome = await withObjects(io, places, flags, (objects) => command(workspace, { today, objects, commandOf }))
     return { ...outcome, ...opened }
   }

@@ -21,6 +21,10 @@ export const mayHavePolicy = (text: string): boolean =>
 export const isNetworkPolicy = ({ kind, apiVersion }: RawObject): boolean =>
   isPolicyKind(kind) || isPolicyKind(intendedKindOf(kind, apiVersion) ?? '')
 
+/** False for the policies of a network plugin, also for Calico's, whose kind has the same name. */
+export const isKubernetesPolicy = ({ kind, apiVersion }: RawObject): boolean =>
+  kind === 'NetworkPolicy' && apiVersion === 'networking.k8s.io/v1'
+
 const isPolicyKind = (kind: string): boolean => /NetworkPolicy$|^CiliumCIDRGroup$|NetworkSet$|^Tier$/i.test(kind)
 
 export const isClusterWide = ({ kind }: Pick<RawObject, 'kind'>): boolean =>

@@ -45,6 +45,7 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
       permitsOf: (stated, namespaces) =>
         canWrite(stated.pattern) ? permitsOfPattern(assessment, stated, namespaces) : [],
       mayAddViolation: (before, guarantee) =>
+        !facts.knowsEnds(guarantee.pattern) ||
         findAddedViolation(assessmentOf(before), assessment, guarantee).kind !== 'none',
       adoptedLinesOf: (namespace) => upgradedLinesOf(viewOf(assessment, namespace)),
       convert: (namespaces) => upgradeNamespaces(assessment, namespaces),

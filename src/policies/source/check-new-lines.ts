@@ -94,8 +94,7 @@ export function conflictsOfGuarantees(
     const stated = patternWithId(decisions, permit.facts.id)
     if (stated === undefined) return true
     const cluster = knownClusterOf(setting, after)
-    const isKnown = [stated, guarantee].every(({ pattern }) => cluster.knowsEnds(pattern))
-    return isKnown && !cluster.mayAddViolation(before, guarantee)
+    return cluster.knowsEnds(stated.pattern) && !cluster.mayAddViolation(before, guarantee)
   }
   const table = workloadsOfStore(storeOf(after))
   const conflicts = violations

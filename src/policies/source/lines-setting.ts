@@ -7,6 +7,7 @@ import { checkFiles } from '#policies/check/check-files'
 import type { ObjectFacts } from '#policies/check/known-ends'
 import type { FilesClaim, FilesVerdict, TypedConnection } from '#policies/check/verdict'
 import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
+import { podEndsOf } from '#policies/patterns/pattern'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import type { WorkloadLine } from '#policies/store/lines/workload-line'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
@@ -22,8 +23,8 @@ export type LinesSetting = {
   readonly commandOf: (verb: 'allow' | 'block', connection: TypedConnection) => string
 }
 
-/** Returns what the objects show about some files. */
-export type KnownObjects = (workspace: Workspace) => KnownCluster
+/** Returns what the objects show about some files. With `ends`, the caller asks only about connections between the pods of these namespaces. */
+export type KnownObjects = (workspace: Workspace, ends?: readonly string[]) => KnownCluster
 
 /** `isWhole` is false if some of its pods have other labels. */
 export type SelectedWorkload = { readonly workload: WorkloadLine; readonly isWhole: boolean }
@@ -53,7 +54,7 @@ export type KnownCluster = ObjectFacts & {
   readonly problemOfServer: (pattern: Pattern) => string | undefined
   /** Returns the rules that a stated line needs in these namespaces, such as those for the tunnel of a mesh. */
   readonly permitsOf: (stated: StatedPattern, namespaces: readonly string[]) => readonly Permit[]
-  /** False if no pod can violate the guarantee that could not under the files `before`. */
+  /** False if the objects have the ends of the guarantee, and no pod can violate it that could not under the files `before`. */
   readonly mayAddViolation: (before: Workspace, guarantee: StatedPattern) => boolean
   /** Returns the lines of a namespace with an earlier format, which agree with its rules. */
   readonly adoptedLinesOf: (namespace: string) => AdoptedLines
@@ -71,6 +72,15 @@ export class ObjectsNeeded extends Error {
     super('the command needs the objects of the cluster')
     this.isRequired = isRequired
   }
+}
+
+/** Returns the setting for the steps that concern only one pattern. An address or a name can be that of a pod in any namespace. */
+export function settingOfPattern(setting: LinesSetting, pattern: Pattern): LinesSetting {
+  const { objects } = setting
+  const ends = podEndsOf(pattern).map(({ namespace }) => namespace)
+  return objects === undefined || ends.length < 2
+    ? setting
+    : { ...setting, objects: (workspace, own = ends) => objects(workspace, own) }
 }
 
 /** Returns what the objects show about these files. It throws `ObjectsNeeded` until the caller has read those. */

@@ -13,11 +13,12 @@ import type { Workspace } from '#policies/store/workspace'
 import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
-import { ObjectsNeeded } from './lines-setting'
+import { ObjectsNeeded, settingOfPattern } from './lines-setting'
 import { withReplacedRows } from './workload-rows'
 
 /** It throws a `QueryError` if no pattern has what the user means. */
-export function resolveArguments(workspace: Workspace, typed: Pattern, setting: LinesSetting): Pattern {
+export function resolveArguments(workspace: Workspace, typed: Pattern, given: LinesSetting): Pattern {
+  const setting = settingOfPattern(given, typed)
   const files = checkedFilesOf(workspace, setting)
   const ofPods = setting.objects?.(workspace).resolvePodAddresses(typed) ?? typed
   const problem = problemOfNamespace(files, typed)

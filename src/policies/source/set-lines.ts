@@ -23,7 +23,7 @@ import { withDroppedWorkloads } from './dropped-workloads'
 import type { LinesOutcome, LinesReport } from './lines-report'
 import { reportOf, warningsOfWrite } from './lines-report'
 import type { LinesSetting } from './lines-setting'
-import { verdictOf } from './lines-setting'
+import { settingOfPattern, verdictOf } from './lines-setting'
 import { rejectSharedEnds } from './reject-wider-names'
 import { resolutionOf, resolveArguments } from './resolve-lines'
 import type { LinesChoice } from './type-row'
@@ -31,14 +31,15 @@ import { withdrawLines } from './withdraw-lines'
 import { warningsOfCopies, withCurrentCopies } from './write-lines'
 
 /** It throws a `QueryError` for a mistake, and for a connection that a guarantee may forbid. */
-export function setLines(given: Workspace, typed: LinesChoice, setting: LinesSetting): LinesOutcome {
-  const completed = completePlatforms(given, setting)
+export function setLines(given: Workspace, typed: LinesChoice, whole: LinesSetting): LinesOutcome {
+  const completed = completePlatforms(given, whole)
   const { verb } = typed
-  const pattern = verb === 'none' ? typed.pattern : resolveArguments(completed, typed.pattern, setting)
+  const pattern = verb === 'none' ? typed.pattern : resolveArguments(completed, typed.pattern, whole)
+  const setting = settingOfPattern(whole, pattern)
   const choice = { ...typed, pattern }
   const ends = endNamespacesOf(completed, pattern)
   rejectBrokenFiles(completed, ends)
-  const converted = convertNamespaces(completed, namespacesToConvert(completed, ends, choice), setting)
+  const converted = convertNamespaces(completed, namespacesToConvert(completed, ends, choice), whole)
   const namespaces = ends.filter((namespace) => hasStoredLines(converted, namespace))
   if (namespaces.length === 0) throw noNamespaceError(converted, pattern)
   const change =
