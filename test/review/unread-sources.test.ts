@@ -12,7 +12,11 @@ spec:
   selector: {matchLabels: {app: ${name}}}
   template:
     metadata: {labels: {app: ${name}}}
-    spec: {containers: [{name: main, image: ${name}, ports: [{containerPort: 8080}]}]}
+    spec:
+      containers:
+        - name: main
+          image: ${name}
+          ports: [{containerPort: 8080}]
 `
 const workloads = ['web', 'api', 'db'].map(workload).join('')
 const lines = 'namespace shop\nallow shop/web -> shop/api:8080\ndeny shop/web -> shop/db\n'
@@ -41,6 +45,8 @@ const claims = ['compile ./policies --check', 'print ./policies', 'block shop/ap
 test.each([
   ['a template', 'debug.yaml.j2', allowAllIn('shop')],
   ['a template for any namespace', 'debug.yaml.tpl', allowAllIn('{{ name }}')],
+  ['a policy in a hidden directory', '.old/debug.yaml', allowAllIn('shop')],
+  ['a hidden policy file', '.debug.yaml', allowAllIn('shop')],
 ])('%s makes each claim about a denial unknown, and is named', async (_, name, text) => {
   const { policy } = await repositoryWith({ [name]: text })
   for (const command of claims) {
@@ -58,8 +64,10 @@ test('a manifest with a placeholder makes the check unknown, and nothing is prin
 test.each([
   ['for another namespace', { 'debug.yaml.j2': allowAllIn('preview-{{ number }}') }],
   ['excluded', { 'ansible/debug.yaml.j2': allowAllIn('shop'), '.portolan.yaml': 'exclude: [ansible]\n' }],
+  ['hidden and excluded', { '.old/debug.yaml': allowAllIn('shop'), '.portolan.yaml': 'exclude: [.old]\n' }],
+  ['in another checkout', { '.base/debug.yaml': allowAllIn('shop'), '.base/.git': '' }],
   ['without a policy', { 'cache.yaml.j2': workload('cache') }],
-])('a template that is %s changes no claim', async (_, files) => {
+])('an unread file that is %s changes no claim', async (_, files) => {
   const { policy } = await repositoryWith(files)
   for (const command of claims) expect([command, (await policy(command)).code]).toEqual([command, 0])
 })
@@ -102,6 +110,20 @@ test.each([
   rmSync(path('policies/apps/shop/debug.yaml'))
   const { code, out } = await policy('allow shop/api shop/db:8080 ./policies/argo -o json')
   expect([code, JSON.parse(out).written.filter((file: string) => !file.includes('/apps/shop/'))]).toEqual([0, []])
+})
+
+test.each([
+  ['a new policy', 'apps/shop/debug.yaml', allowAllIn('shop'), 3],
+  ['a new image', 'apps/shop/app.yaml', workloads.replace('image: web', 'image: web:2'), 0],
+  ['a policy outside its paths', 'other/debug.yaml', allowAllIn('shop'), 0],
+])('beside an ApplicationSet that is not expanded, the review judges %s in %s', async (_, name, text, code) => {
+  const set = applicationSet(`{matrix: {generators: [${ofDirectories}, {clusters: {}}]}}`, '{{path}}')
+  const { policy, write, copyPolicies, record } = await repositoryWith({ 'argo/apps.yaml': set }, 'policies/apps/shop')
+  copyPolicies('base')
+  record({ ...shop, objects: `---\n${allowAllIn('shop').replace(', ingress: [{}], egress: [{}]', '')}` })
+  write(`policies/${name}`, text)
+  const inputs = '--from ./cluster.yaml --flows ./flows.jsonl'
+  expect(await policy(`review ./policies/argo --base ./base/argo ${inputs}`)).toMatchObject({ code })
 })
 
 test('policy compile names a new directory that nothing deploys', async () => {

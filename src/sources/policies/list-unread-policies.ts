@@ -21,10 +21,10 @@ export function listUnreadPolicies(
   const { root } = repository
   return [
     ...failed.flatMap((source) => ofFailure(repository, source) ?? []),
-    ...templates.map(({ file }) => ({
+    ...templates.map(({ file, isHidden }) => ({
       file: join(root, file),
-      message: `the policies in the template ${join(root, file)} are not read`,
-      hint: `name a directory with its rendered output, or ${exclude}`,
+      message: `the policies in the ${isHidden ? 'hidden file' : 'template'} ${join(root, file)} are not read`,
+      hint: `${isHidden ? 'rename it' : 'name a directory with its rendered output'}, or ${exclude}`,
       isNetworkPolicy: hasOnlyNetworkPolicies(repository, [join(root, file)]),
     })),
     ...values.map(({ file, chart, isRendered }) => ({

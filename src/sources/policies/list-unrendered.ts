@@ -13,6 +13,7 @@ import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
 import { manifestsBeside } from '../repository/inspect-unrendered'
 import type { DeploymentSelection } from './choose-deployments'
+import { hiddenPolicyFilesOf } from './find-hidden-files'
 import { type GroupedRepository, holds, type NamespaceScope, piecesIn, place, searchableTextOf } from './group-pieces'
 import type { Piece, Slot } from './trace-policies'
 
@@ -29,8 +30,13 @@ export type UnrenderedSources = {
   readonly templates: readonly PolicyTemplate[]
 }
 
-/** A file or a policy that only the user's pipeline can render. `doubt` is absent if the reader of the policies reports it. */
-type PolicyTemplate = { readonly file: string; readonly source: UnreadSource; readonly doubt?: string }
+/** A file or a policy that only the user's pipeline can render, or a hidden file. `doubt` is absent if the reader of the policies reports it. */
+type PolicyTemplate = {
+  readonly file: string
+  readonly isHidden?: boolean
+  readonly source: UnreadSource
+  readonly doubt?: string
+}
 
 export function listUnrendered(
   repository: GroupedRepository,
@@ -61,6 +67,7 @@ export function listUnrendered(
     templates: [
       ...pieces.flatMap((piece) => policiesWithVariables(repository, piece, scope)),
       ...templateFilesOf(repository, scope),
+      ...hiddenFilesOf(repository, scope),
     ],
   }
 }
@@ -133,18 +140,37 @@ function templateFilesOf(repository: GroupedRepository, scope: NamespaceScope): 
   const { templateFiles, root, directory, isOwnCluster } = repository
   // The objects then come from the repository, and have a gap for each template.
   if (isOwnCluster) return []
-  const concernsNamespace = (document: string): boolean => {
-    const names = namespacesWrittenIn(document)
-    return hasClusterWidePolicy(document) || names.length === 0 || names.some((name) => mayBe(name, scope))
-  }
   return templateFiles
     .filter((file) => file.holds === 'policies' && isWithin(directory, join(root, file.name)))
-    .filter(({ text }) => text === '' || text.split(/^---/m).filter(mayHavePolicy).some(concernsNamespace))
+    .filter(({ text }) => text === '' || mayHavePolicyFor(text, scope))
     .map(({ name, text }) => ({
       file: name,
       source: { name, digest: digestOf(text), policyNames: [] },
       doubt: `the policies in the template ${name} are not read; review its rendered output, or list it under exclude in .portolan.yaml`,
     }))
+}
+
+function hiddenFilesOf(repository: GroupedRepository, scope: NamespaceScope): readonly PolicyTemplate[] {
+  return hiddenPolicyFilesOf(repository).flatMap((path) => {
+    const [name, text] = [relative(repository.root, path), searchableTextOf(repository, path)]
+    if (!mayHavePolicyFor(text, scope)) return []
+    return {
+      file: name,
+      isHidden: true,
+      source: { name, digest: digestOf(text), policyNames: [] },
+      doubt: `the policies in the hidden file ${name} are not read, and kubectl apply -R applies them; rename it, or list it under exclude in .portolan.yaml`,
+    }
+  })
+}
+
+function mayHavePolicyFor(text: string, scope: NamespaceScope): boolean {
+  return text
+    .split(/^---/m)
+    .filter(mayHavePolicy)
+    .some((document) => {
+      const names = namespacesWrittenIn(document)
+      return hasClusterWidePolicy(document) || names.length === 0 || names.some((name) => mayBe(name, scope))
+    })
 }
 
 /** The value of each `namespace` key, other than that of a Helm release. */

@@ -12,6 +12,16 @@ export function expandApplicationSet(set: RawObject, directories: readonly strin
   return targetsOfSet(set, directories).map((target) => ({ ...target, generator: ownerName(set) }))
 }
 
+/** Returns the directories below which a set can deploy. Only those before a pattern or a parameter are known without expanding it. */
+export function directoriesOfSet(spec: unknown): readonly string[] {
+  return [...JSON.stringify(spec ?? {}).matchAll(/"path":"([^"*{]+)["/]/g)].map(([, path = '']) => path)
+}
+
+/** The target of a set that was not expanded has the set itself as its owner, and its spec as its definition. */
+export function isUnexpanded({ owner, generator }: GitOpsTarget): boolean {
+  return generator !== undefined && owner.startsWith('ApplicationSet ')
+}
+
 function targetsOfSet(set: RawObject, directories: readonly string[]): readonly GitOpsTarget[] {
   const owner = `ApplicationSet ${valueAtPath(set.value, 'metadata', 'name')}`
   const skip = (blocker: string): GitOpsTarget => ({ ...blockedTarget(owner, blocker), definition: set.value.spec })

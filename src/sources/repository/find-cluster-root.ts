@@ -5,6 +5,7 @@ import { isAbsolute, relative } from '#system/paths'
 import { isDirectory } from '../optional-files'
 import { pathIn } from '../path-spelling'
 import { findRoot } from '../policies/find-root'
+import { directoriesOfSet } from './expand-application-set'
 import { gitOpsTargetsOf, valueAtPath } from './targets'
 
 /**
@@ -23,8 +24,6 @@ export async function findClusterRoot(directory: string, objects: readonly RawOb
 }
 
 function pathsOf(object: RawObject): readonly string[] {
-  if (object.kind !== 'ApplicationSet') return gitOpsTargetsOf(object).flatMap(({ path }) => path ?? [])
-  // Only the directories before a pattern or a parameter are known without the repository.
-  const written = JSON.stringify(object.value).matchAll(/"path":"([^"*{]+)["/]/g)
-  return [...written].map(([, path = '']) => path)
+  if (object.kind === 'ApplicationSet') return directoriesOfSet(object.value.spec)
+  return gitOpsTargetsOf(object).flatMap(({ path }) => path ?? [])
 }

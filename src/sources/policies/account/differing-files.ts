@@ -2,10 +2,13 @@
 
 import { readFileSync } from 'node:fs'
 import { undefinedOnError } from '#base/failure'
+import { memoize } from '#base/memoize'
 import { join, relative } from '#system/paths'
 import { listDirectory } from '../../list-directory'
 import { isDirectory } from '../../optional-files'
+import { pathIn } from '../../path-spelling'
 import { isWithin } from '../../repository/boundary'
+import { directoriesOfSet, isUnexpanded } from '../../repository/expand-application-set'
 import { settingsFileName } from '../../repository/settings'
 import type { GroupedRepository } from '../group-pieces'
 import { isFile, type Piece, type Slot } from '../trace-policies'
@@ -19,6 +22,18 @@ export async function differingFiles(base: GroupedRepository, head: GroupedRepos
 export function relatedPiecesOf({ entryPoints }: GroupedRepository): readonly Piece[] {
   return entryPoints.filter(({ isRelated }) => isRelated).flatMap(({ pieces }) => pieces)
 }
+
+type UnfollowedDirectory = { readonly directory: string; readonly owner: string }
+
+/** The directories outside the reviewed one from which an ApplicationSet that was not expanded can deploy. */
+export const unfollowedDirectoriesOf = memoize((repository: GroupedRepository): readonly UnfollowedDirectory[] =>
+  relatedPiecesOf(repository)
+    .flatMap(({ by }) => (by !== undefined && isUnexpanded(by) ? by : []))
+    .flatMap(({ definition, owner }) =>
+      directoriesOfSet(definition).map((path) => ({ directory: pathIn(repository.root, path), owner })),
+    )
+    .filter(({ directory }) => !isWithin(repository.directory, directory) && !isWithin(directory, repository.root)),
+)
 
 /** The files that a renderer reads, besides those of a chart. */
 export function inputsOfPiece(
@@ -49,7 +64,12 @@ async function filesOf(repository: GroupedRepository): Promise<readonly string[]
   const { root, directory, layout } = repository
   if (layout === undefined) return []
   const pieces = relatedPiecesOf(repository)
-  const all = [...new Set([directory, ...pieces.flatMap(({ slots }) => slots.map((slot) => slot.directory))])]
+  const all = [
+    ...new Set([
+      directory,
+      ...[...pieces.flatMap(({ slots }) => slots), ...unfollowedDirectoriesOf(repository)].map((one) => one.directory),
+    ]),
+  ]
   const outside = all.filter((one) => one === directory || !isWithin(directory, one))
   const isRead = (path: string): boolean => layout.boundary.contains(path) && !layout.isExcluded(path)
   const paths = [join(root, settingsFileName), ...pieces.flatMap((piece) => inputsOfPiece(repository, piece))]

@@ -10,9 +10,9 @@ import { settingsFileName } from '../../repository/settings'
 import type { GroupedRepository } from '../group-pieces'
 import { identityOf } from '../lineage'
 import type { Piece } from '../trace-policies'
-import { inputsOfPiece, relatedPiecesOf } from './differing-files'
+import { inputsOfPiece, relatedPiecesOf, unfollowedDirectoriesOf } from './differing-files'
 import { namespacesBelow, type Sides } from './judge-deployers'
-import { judgeTemplate, judgeUnreadFile, type Versions } from './judge-unread'
+import { judgeTemplate, judgeUnfollowedFile, judgeUnreadFile, type Versions } from './judge-unread'
 
 /** The languages from which other tools generate manifests. */
 const generatesManifests = /\.(?:jsonnet|libsonnet|cue|dhall|pkl)$/i
@@ -40,6 +40,12 @@ export function judgeFile(sides: Sides, name: string, templates: ReadonlySet<str
     return { cause: readers.some(({ slots }) => slots[0]?.kind === 'chart') ? 'rendered' : 'same-objects' }
   if (sides.some((side) => isUnrenderedValueFile(side, name))) return { cause: 'unread-source' }
   if (readers.length > 0) return { cause: 'rendered' }
+  const sets = sides.flatMap((side) =>
+    unfollowedDirectoriesOf(side).flatMap(({ directory, owner }) =>
+      isWithin(directory, join(side.root, name)) ? owner : [],
+    ),
+  )
+  if (sets.length > 0 && isText(name)) return judgeUnfollowedFile(sides, [...new Set(sets)], [old, next])
   const isData = sides.some((side) => separateFilesOf(side).has(name)) && ![old, next].every(isManifestOrEmpty)
   if (generatesManifests.test(name) && !isSideline(name))
     return { cause: 'unread-file', namespaces: namespacesBelow(sides, ofArgo) }

@@ -30,6 +30,12 @@ export function judgeUnreadFile(sides: Sides, readers: readonly Piece[], version
   return { cause: 'unread-source', details, namespaces: namespacesOfEdit(sides, versions, given) }
 }
 
+/** `owners` are the ApplicationSets that can deploy the file, and that were not expanded. */
+export function judgeUnfollowedFile(sides: Sides, owners: readonly string[], versions: Versions): AccountVerdict {
+  if (isProvenHarmless(versions)) return { cause: 'harmless-fields' }
+  return { cause: 'unread-source', details: owners, namespaces: namespacesOfEdit(sides, versions, [undefined]) }
+}
+
 /** Returns the verdict for a template. One with policies has an item as a source that was not read. */
 export function judgeTemplate(sides: Sides, versions: Versions): AccountVerdict {
   if (versions.some(mayHavePolicy) || isProvenHarmless(versions)) return { cause: 'template' }
