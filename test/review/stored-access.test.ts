@@ -61,6 +61,29 @@ test('a command that decides nothing writes nothing, and the first write adopts 
   expect(titlesOf(await review(), 'rule-exceeds')).toEqual([])
 })
 
+test('a decision that a merge brings in the earlier grammar moves into its line, with its comment', async () => {
+  const { review, read, edit } = await closedShop()
+  const decisions = 'policies/portolan-decisions.txt'
+  await review('--allow', 'shop/web -> shop/mail:25')
+  edit(access, (text) => text.replace(/^allow shop\/web -> shop\/mail:25 .*/m, '$& by=inherited'))
+  edit(decisions, (text) => `${text}# For receipts\nallow shop/web -> shop/mail:25\ndeny shop/db -> internet\n`)
+  await review('--allow', 'shop/api -> shop/mail:25')
+  expect(read(access)).toMatch(/^# For receipts\nallow shop\/web -> shop\/mail:25 \| date=\S+$/m)
+  expect(read(decisions).match(/^(?:allow|deny|never) .*/gm)).toEqual(['never shop/db -> internet'])
+})
+
+test('the wide rule of a pattern is accepted in the decisions, whether its namespace is closed before or after it', async () => {
+  const wide = 'shop/* -> internet:443'
+  const acceptancesAfter = async (...commands: string[]) => {
+    const { review, read } = statedCluster(sketch)
+    for (const id of commands) await review('-n', 'shop', '--allow', id)
+    return read('policies/portolan-decisions.txt').match(/^accept .*internet.*(?= \|)/gm)
+  }
+  const closedFirst = await acceptancesAfter('usual', wide)
+  expect(closedFirst).toHaveLength(1)
+  expect(await acceptancesAfter(wide, 'usual')).toEqual(closedFirst)
+})
+
 test('the stored access is updated where it is, also if its namespace now decides in another directory', async () => {
   const { review, path, read } = await closedShop()
   mkdirSync(path('policies/shop'))

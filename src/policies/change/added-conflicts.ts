@@ -7,7 +7,7 @@ import { checkFiles } from '#policies/check/check-files'
 import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
 import type { LineConflict, RulesDiffer } from '#policies/check/verdict'
 import { hasDifferences } from '#policies/check/verdict'
-import { unfinishedNamespacesOf } from '#policies/store/unfinished-mark'
+import { unfinishedNamespacesOf } from '#policies/store/namespace-fields'
 import { hasStoredLines, policiesInFiles } from '#policies/store/workspace'
 import type { Change } from './assess-change'
 

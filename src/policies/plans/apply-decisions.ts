@@ -24,7 +24,7 @@ import { allowEdits } from '#policies/write/line-edit'
 import { type Choices, type Chosen, chooseItems } from './choose-items'
 import { closingEdits } from './closing-edits'
 import { writeStoredPatterns } from './decide-patterns'
-import { decisionLines, denialLines } from './decision-lines'
+import { chosenDenials, decisionLines } from './decision-lines'
 import { withoutWaits } from './end-waits'
 import type { ChosenItem, Listing } from './find-item'
 import type { Surprise } from './find-surprises'
@@ -35,6 +35,7 @@ import { openingEdits } from './opening-edits'
 import { isRewrite, rewriteExcepts } from './rewrite-excepts'
 import { currentLinesOf } from './stored-lines'
 import { permitsForGroupsOfNotes } from './widen-unruled'
+import { writeDenials } from './write-decisions'
 import { writeEdits } from './write-edits'
 
 /** `taken` are the items that `all` or `usual` allowed, and `leftOut` says why they could not allow others. */
@@ -174,8 +175,8 @@ function closeChosen(before: ClusterAssessment, chosen: Chosen, assess: Assessor
     ...remove.flatMap((item) => closingEdits(before, item, false)),
     ...lines.flatMap((line) => editsOfLineChoice(before, line)),
   ]
-  const denials = [...denialLines(before, chosen), ...lines.flatMap((line) => decisionsOfLineChoice(before, line))]
-  const written = writeEdits(assessed(editDecisions(before.workspace, denials)), edits)
+  const denials = [...chosenDenials(before, chosen), ...lines.flatMap((line) => decisionsOfLineChoice(before, line))]
+  const written = writeDenials(before, denials, edits)
   const reduced = assessed(
     withoutWaits(
       assessed(written),

@@ -22,7 +22,7 @@ import { problemOfServer } from '#policies/reach/check-names'
 import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisions } from '#policies/reconcile/edit-workspace'
 import type { Judging } from '#policies/standing/judging'
-import { printPatternLine, printQuestion } from '#policies/store/decisions-text'
+import { printQuestion } from '#policies/store/decisions-text'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
 import type { Workspace } from '#policies/store/workspace'
@@ -34,6 +34,7 @@ import type { Listing } from './find-item'
 import { needOfId } from './find-item'
 import { rejectBrokenGuarantees } from './keep-guarantees'
 import { removePatternAccess } from './remove-pattern-access'
+import { type PlacedStatement, writeStatements } from './write-decisions'
 import { deleteDenyPolicies, withChangedExceptions, writeDenyPolicies } from './write-deny-policies'
 import { withdrawPattern, writePattern, writePatternWhileClosing } from './write-pattern'
 
@@ -64,9 +65,10 @@ export function decidePatterns(
   const added = [...deny, ...except, ...allow].filter(({ places }) => places.length === 0)
   const implied = impliedExceptions(current(), { allow, deny })
   take(
-    editDecisions(
+    writeStatements(
+      current(),
       workspace,
-      [...added, ...implied].flatMap((stated) => linesOfPattern(current(), stated)),
+      [...added, ...implied].flatMap((stated) => statementsOfPattern(current(), stated)),
     ),
   )
   // The rules of an exception work only once the deny policies leave it out.
@@ -145,21 +147,20 @@ export function writeStoredPatterns(
  * Returns a line for each namespace that the pattern names, so that a review of either directory alone finds it.
  * The root gets one too if it names none, or is a guarantee about several. An exception goes where its guarantee is.
  */
-export function linesOfPattern(
+export function statementsOfPattern(
   assessment: Pick<ClusterAssessment, 'judged' | 'workspace'>,
   stated: StatedPattern,
-): readonly DecisionLine[] {
+): readonly PlacedStatement[] {
   const { workspace, judged } = assessment
   const pattern = stated.guarantee ?? stated.pattern
   const names = [...new Set(podEndsOf(pattern).map(({ namespace }) => namespace))]
   const held = names.filter((name) => !isGlob(name) && isHeld(assessment, name))
-  const line = printPatternLine(stated)
-  const own = held.map((namespace) => ({ namespace, line }))
+  const own = held.map((namespace) => ({ namespace, pattern: stated }))
   const spansNamespaces = names.length > 1 || names.some(isGlob)
   if (held.length > 0 && (stated.verb === 'allow' || !spansNamespaces)) return own
   const candidates = [...held, ...namespacesOfPattern(assessment, pattern), ...workspace.keys()]
   const namespace = candidates.find((name) => judged.has(name)) ?? candidates[0] ?? ''
-  return [...own, { namespace, line, isAtRoot: spansNamespaces }]
+  return [...own, { namespace, pattern: stated, isAtRoot: spansNamespaces }]
 }
 
 function needsRuleAgain(

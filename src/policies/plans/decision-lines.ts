@@ -22,9 +22,10 @@ import { printDecision } from '#policies/store/decisions-text'
 import { namespacesInSubject } from '#policies/store/titled-ends'
 import type { Chosen } from './choose-items'
 import type { ChosenItem, Listing } from './find-item'
+import type { PlacedDecision } from './write-decisions'
 
 /** A decision, and the namespaces in whose files it is stored. The first is that of its item. */
-type PlacedDecision = Decision & { readonly namespaces: readonly string[] }
+type ItemDecision = Decision & { readonly namespaces: readonly string[] }
 
 const maxAddresses = 16
 
@@ -33,7 +34,7 @@ const maxAddresses = 16
  * A decision about a connection is stored at both ends, so that a review of either directory alone finds it.
  */
 export function decisionLines(before: Listing, after: ClusterAssessment, chosen: Chosen): readonly DecisionLine[] {
-  return linesOf(after, [
+  const decisions = placeDecisions(after, [
     ...decide(chosen.allow, (item) => acceptancesOf(after, item)),
     // A wider rule admits these connections today, and their own rules return without it.
     ...decide(chosen.settled, (item) =>
@@ -46,12 +47,13 @@ export function decisionLines(before: Listing, after: ClusterAssessment, chosen:
         .map((need) => retirementOf(item, need)),
     ),
   ])
+  return decisions.map((decision) => ({ namespace: decision.namespace, line: printDecision(decision) }))
 }
 
-/** Returns the lines that store the denials. They come first, because they decide which rules the other choices get. */
-export function denialLines(assessment: ClusterAssessment, { deny }: Chosen): readonly DecisionLine[] {
+/** Returns the denials of the chosen items, once for each namespace that stores them. */
+export function chosenDenials(assessment: ClusterAssessment, { deny }: Chosen): readonly PlacedDecision[] {
   const denials = decide(deny, (item) => denialsOfItem(assessment, item))
-  return linesOf(
+  return placeDecisions(
     assessment,
     denials.map((denial) => withAddressesOfWait(assessment.decisions, denial)),
   )
@@ -59,21 +61,21 @@ export function denialLines(assessment: ClusterAssessment, { deny }: Chosen): re
 
 function decide(
   items: readonly ChosenItem[],
-  decisionsOf: (item: ChosenItem) => readonly PlacedDecision[],
-): readonly PlacedDecision[] {
+  decisionsOf: (item: ChosenItem) => readonly ItemDecision[],
+): readonly ItemDecision[] {
   return items.flatMap((item) => decisionsOf(item).map((decision) => ({ ...decision, reason: item.reason })))
 }
 
-function linesOf(after: ClusterAssessment, decisions: readonly PlacedDecision[]): readonly DecisionLine[] {
+function placeDecisions(after: ClusterAssessment, decisions: readonly ItemDecision[]): readonly PlacedDecision[] {
   return decisions.flatMap(({ namespaces, ...decision }) =>
     [...new Set(namespaces)]
       .filter((namespace, at) => at === 0 || isHeld(after, namespace))
-      .map((namespace) => ({ namespace, line: printDecision(decision) })),
+      .map((namespace) => ({ ...decision, namespace })),
   )
 }
 
 /** Keeps the addresses of a waiting name whose flows have left the record. Without them, no review could test its denial. */
-function withAddressesOfWait({ waits }: Decisions, denial: PlacedDecision): PlacedDecision {
+function withAddressesOfWait({ waits }: Decisions, denial: ItemDecision): ItemDecision {
   if (typeof denial.subject === 'string' || denial.subject.addresses.length > 0) return denial
   const { subject = denial.subject } = waits.find((wait) => titleOfDecision(wait) === titleOfDecision(denial)) ?? {}
   return { ...denial, subject }
@@ -84,15 +86,15 @@ function connectionOf(need: Need): DecidedConnection | string {
   return port === 0 ? needTitle(need) : { source: source.title, target: target.title, port, protocol, addresses: [] }
 }
 
-function atBothEnds(item: ListedItem, need: Need): Pick<PlacedDecision, 'namespaces' | 'subject'> {
+function atBothEnds(item: ListedItem, need: Need): Pick<ItemDecision, 'namespaces' | 'subject'> {
   return { namespaces: [item.namespace, ...namespacesOf(need)], subject: connectionOf(need) }
 }
 
-function ofItem(verb: Decision['verb'], { id, title, titleOfMember, namespace }: ListedItem): PlacedDecision {
+function ofItem(verb: Decision['verb'], { id, title, titleOfMember, namespace }: ListedItem): ItemDecision {
   return { verb, id, subject: titleOfMember ?? title, namespaces: [namespace] }
 }
 
-function retirementOf(item: ListedItem, need: Need): PlacedDecision {
+function retirementOf(item: ListedItem, need: Need): ItemDecision {
   return {
     ...atBothEnds(item, need),
     verb: 'retire',
@@ -102,12 +104,15 @@ function retirementOf(item: ListedItem, need: Need): PlacedDecision {
   }
 }
 
-function denialsOfItem(assessment: ClusterAssessment, item: ListedItem): readonly PlacedDecision[] {
+function denialsOfItem(assessment: ClusterAssessment, item: ListedItem): readonly ItemDecision[] {
   if ((item.offer ?? item.groups) !== undefined) return [{ ...ofItem('deny', item), isDecline: true }]
   if (item.crowd !== undefined) return [ofItem('deny', item)]
   if (!item.isDecidedByNeed) return [ofItem('deny', item), ...item.connections.map((need) => retirementOf(item, need))]
   const sets = setsOfItem(assessment, item)
+  // Without its flows, only a wait itself says which connections it has.
+  const silent = sets.length + item.connections.length === 0 ? assessment.decisions.waits : []
   const denials = [
+    ...silent.flatMap(({ id, subject }) => (id === item.id ? { id, subject, ends: [] } : [])),
     ...sets.map(({ denial: { id, ...subject } }) => ({ id, subject, ends: namespacesInSubject(subject) })),
     ...connectionsOutside(assessment, item, sets).map((need) => ({
       id: idOfNeed(need),
@@ -129,11 +134,11 @@ export function subjectOfNeed(need: Need): Decision['subject'] {
   return typeof subject === 'string' ? subject : { ...subject, addresses }
 }
 
-function acceptancesOf(after: ClusterAssessment, item: ListedItem): readonly PlacedDecision[] {
+function acceptancesOf(after: ClusterAssessment, item: ListedItem): readonly ItemDecision[] {
   if (item.accepts)
     return item.accepts.map(({ namespace, ...rest }) => ({ ...rest, verb: 'accept', namespaces: [namespace] }))
   if (!item.isDecidedByNeed) return item.adds === undefined || item.kind === 'unseen' ? [ofItem('accept', item)] : []
-  return item.connections.flatMap((need): readonly PlacedDecision[] => {
+  return item.connections.flatMap((need): readonly ItemDecision[] => {
     const { kind, change } = after.verdictOf(need)
     if (item.kind === 'open') return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'open') }]
     if (keepsAddresses(after, item, need)) return [acceptanceOfMove(item, need)]
@@ -155,12 +160,12 @@ function keepsAddresses(after: ClusterAssessment, { alternative, widening, kind 
   )
 }
 
-function acceptanceOfMove(item: ListedItem, need: Need): PlacedDecision {
+function acceptanceOfMove(item: ListedItem, need: Need): ItemDecision {
   return { ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'fragile') }
 }
 
 /** Returns an acceptance for each new open rule. Whoever allows a wide item has accepted its wide rule. */
-function wideRulesOf(before: Listing, after: ClusterAssessment, chosen: Chosen): readonly PlacedDecision[] {
+function wideRulesOf(before: Listing, after: ClusterAssessment, chosen: Chosen): readonly ItemDecision[] {
   const isWide = ({ adds, widening, connections, namespace }: ListedItem): boolean =>
     adds !== undefined &&
     (widening !== undefined ||

@@ -1,4 +1,4 @@
-/** The last step of every command that decides something: its decisions move into their lines, and each line must have its rules. */
+/** The last step of every command that decides something: the lines take the answers of other files, and each must have its rules. */
 
 import { badRequest } from '#diagnosis/context/query-error'
 import { printAccess } from '#policies/access/access-text'
@@ -25,7 +25,7 @@ export function finishWrite(given: ClusterAssessment, after: ClusterAssessment, 
   // `after` can have a default deny that is only assumed.
   const written = { ...after, workspace }
   const views = decided.map((namespace) => viewOf(written, namespace))
-  const stored = storeAccess(given.workspace, written, views, workspace)
+  const stored = storeAccess(written, views, workspace)
   for (const namespace of decided) rejectLackingRules(given, stored, namespace)
   return editedSince(given.workspace, stored)
 }

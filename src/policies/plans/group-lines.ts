@@ -1,4 +1,4 @@
-/** The lines of the decisions file that belong to groups: their statements, their open offers, and the rules of single members. */
+/** The lines that belong to groups: their statements, their open offers, and the rules of single members. */
 
 import type { AccessEnd } from '#policies/access/access'
 import { containsEnd } from '#policies/access/beyond'
@@ -16,16 +16,17 @@ import { includesPods, isStated } from '#policies/record/pod-groups'
 import { anyNamespace } from '#policies/record/required-labels'
 import type { Decision } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
-import { printDecision, printGroupLine, printQuestion, removeQuestionLines } from '#policies/store/decisions-text'
+import { printDecision, printQuestion, removeQuestionLines } from '#policies/store/decisions-text'
 import { idOfGroup } from '#policies/store/item-id'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { ChosenGroups } from './choose-groups'
 import type { Choices } from './choose-items'
 import type { Listing } from './find-item'
 import { inEveryFile } from './in-every-file'
+import { writeStatements } from './write-decisions'
 
 /**
- * Stores the stated groups in the decisions, and deletes the removed ones.
+ * Stores the stated groups, and deletes the removed ones.
  * A new group replaces the narrower ones, and an earlier answer to its offer.
  */
 export function editGroupLines(given: ClusterAssessment, { stated, removed }: ChosenGroups): Edited {
@@ -38,12 +39,13 @@ export function editGroupLines(given: ClusterAssessment, { stated, removed }: Ch
     ...removed.flatMap((set) => inEveryFile(given, idOfGroup(set))),
     ...memberRulesOf(given, removed),
   ])
-  const stored = editDecisions(
+  const stored = writeStatements(
+    given,
     cleared.workspace,
     added.map((set) => ({
       namespace: workspace.has(set.namespace) ? set.namespace : ([...judged, ...workspace.keys()][0] ?? ''),
       isAtRoot: set.namespace === anyNamespace,
-      line: printGroupLine(set, set.reason),
+      group: { ...set, id: idOfGroup(set) },
     })),
   )
   return editedSince(workspace, stored.workspace)

@@ -15,16 +15,16 @@ import { idsOfAccess } from '#policies/decisions/ids'
 import { linesOfWait, linesWithId } from '#policies/decisions/stored-ends'
 import { presentTimeOf, waitOf } from '#policies/decisions/waits'
 import { waitingItems } from '#policies/items/codes/connection-waiting'
-import type { DecisionLine } from '#policies/reconcile/edit-workspace'
 import type { Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
-import { printDecision } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
+import { parseConnection } from '#policies/store/parse-subject'
 import { parseTitledEnd } from '#policies/store/titled-ends'
 import type { LineEdit } from '#policies/write/line-edit'
 import { deleteEdits } from './closing-edits'
 import { linesOfDeniedSet, lineWithDenial } from './denial-lines'
 import { needOfId } from './find-item'
+import type { PlacedDecision } from './write-decisions'
 
 export type ChosenLine = { readonly id: string; readonly isDenial: boolean; readonly reason: string | undefined }
 
@@ -75,11 +75,12 @@ export function editsOfLineChoice(assessment: ClusterAssessment, choice: ChosenL
 export function decisionsOfLineChoice(
   assessment: ClusterAssessment,
   { id, isDenial, reason }: ChosenLine,
-): readonly DecisionLine[] {
+): readonly PlacedDecision[] {
   const lines = isDenial ? linesWithId(assessment.decisions, id) : []
-  const line = printDecision({ verb: 'deny', id: idOfDenial(id, lines), subject: lines[0]?.title ?? '', reason })
+  const title = lines[0]?.title ?? ''
+  const denial = { verb: 'deny', id: idOfDenial(id, lines), subject: parseConnection(title) ?? title, reason } as const
   const ends = [...new Set(lines.flatMap(namespacesOfLine))].filter((name) => isHeld(assessment, name))
-  return ends.map((namespace) => ({ namespace, line }))
+  return ends.map((namespace) => ({ ...denial, namespace }))
 }
 
 /** Returns the waits that the choice answers. One wait can have the sets of several clients. */

@@ -12,6 +12,7 @@ import type { Need } from '#policies/needs/need'
 import { sides } from '#policies/needs/need'
 import type { Denial } from '#policies/store/decisions'
 import { isUndoneDenial } from '#policies/store/decisions'
+import { withDecidedSubjects } from '#policies/store/held-decisions'
 import type { NamespaceLines } from '#policies/store/permits'
 import { setDenialsOf } from '#policies/store/spared-lines'
 import { isSet } from '#policies/store/titled-ends'
@@ -21,7 +22,9 @@ export function withOwnDenials(view: Assessed, stored: NamespaceLines): Namespac
   const followed = { ...stored, notes: stored.notes.filter((note) => !isEndedDenial(view, stored, note)) }
   const listed = linesOfListedDenials(view, followed)
   const isReplaced = ({ verb, id }: AccessLine): boolean => verb === 'deny' && listed.some((line) => line.id === id)
-  return { ...followed, notes: [...followed.notes.filter((note) => !isReplaced(note)), ...listed] }
+  const notes = [...followed.notes.filter((note) => !isReplaced(note)), ...listed]
+  const hasDenial = notes.some(({ verb }) => verb === 'deny')
+  return { ...followed, notes: hasDenial ? withDecidedSubjects(notes, view.decisions.all) : notes }
 }
 
 /** Whoever deletes a denial gets its question again. A range leaves the connection out until that is answered. */

@@ -19,7 +19,7 @@ import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { Workspace } from '#policies/store/workspace'
 import type { Choices } from './choose-items'
 import { reasonsOf } from './choose-items'
-import { linesOfPattern } from './decide-patterns'
+import { statementsOfPattern } from './decide-patterns'
 
 /** `given` has the files before the command, and `after` those with its decisions. */
 export function rememberRemovals(
@@ -57,7 +57,7 @@ export function rememberRemovals(
     const [stated, reason] = [storedPatternOf(given, word), reasons.get(word)]
     if (stated?.verb !== 'allow' || reason === undefined || lines.some((one) => one.word === word)) return []
     const line = printRemoval({ id: stated.id, title: stated.text.replace(' -> ', ' → ') }, today, reason)
-    return linesOfPattern(after, stated).map((place) => ({ ...place, line }))
+    return statementsOfPattern(after, stated).map((place) => ({ ...place, line }))
   })
   return editDecisions(workspace, [...lines, ...ofReasons])
 }

@@ -20,27 +20,28 @@ import {
 } from '#policies/items/replacements'
 import { namespacesOf, workloadEnd } from '#policies/needs/need'
 import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
-import type { DecisionLine } from '#policies/reconcile/edit-workspace'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { printOwner } from '#policies/record/pod-owners'
 import type { DecidedConnection } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
-import { printDecision, printWait } from '#policies/store/decisions-text'
+import { printDecision } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
 import type { Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
+import { namespacesInSubject } from '#policies/store/titled-ends'
 import { allowEdits } from '#policies/write/line-edit'
 import { allowItems } from './apply-decisions'
 import type { ChoiceSetting, TakenChoices } from './choice-step'
-import { linesOfPattern, writeStoredPatterns } from './decide-patterns'
+import { statementsOfPattern, writeStoredPatterns } from './decide-patterns'
 import type { Listing } from './find-item'
 import { followAcceptances } from './follow-acceptances'
 import { rejectBrokenGuarantees } from './keep-guarantees'
 import { withGroupsOfEnds } from './line-groups'
 import { storedLinesOf } from './stored-lines'
 import { nameOfWorkload, selectorEndOf } from './workload-ends'
+import { type PlacedDecision, type PlacedWait, writeDenials, writeStatements, writeWaits } from './write-decisions'
 import { writeEdits } from './write-edits'
 
 /** Applies the answer about one replacement, if the choices have any. It returns the choices that remain. */
@@ -83,18 +84,22 @@ export function decideReplacement(
   )
   const isUnseen = unseenOf(viewOf(before, namespace)).has(successor)
   const acceptances = [answer, ...(isUnseen ? [{ id: unseenIdOf(successor), subject: printOwner(successor) }] : [])]
-  const stored = editDecisions(removed.workspace, [
-    ...acceptances.map((one) => ({ namespace, line: printDecision({ ...one, verb: 'accept' }) })),
-    ...patterns.flatMap((stated) => linesOfPattern(before, renamePattern(before, replacement, stated))),
-    ...renamedConnections(before, replacement),
-  ])
-  const renamed = assess(stored.workspace, judged)
+  const accepted = editDecisions(
+    removed.workspace,
+    acceptances.map((one) => ({ namespace, line: printDecision({ ...one, verb: 'accept' }) })),
+  )
+  const statements = patterns.flatMap((one) => statementsOfPattern(before, renamePattern(before, replacement, one)))
+  const stored = assess(writeStatements(before, accepted.workspace, statements).workspace, judged)
+  const { denials, waits } = renamedConnections(before, replacement)
+  const renamed = assess(writeDenials(stored, denials, []).workspace, judged)
   const stated = writeStoredPatterns(renamed, [...judged], assess)
   const between = assess(stated, judged)
   const inherited = writeEdits(between, allowEdits(inheritedPermits(between, replacement)))
   const taken = followAcceptances(between, inherited, assess)
+  const ends = waits.flatMap((wait) => [wait.namespace, ...namespacesInSubject(wait.subject)])
+  const waiting = writeWaits(assess(taken.workspace, judged), waits, ends)
   // The record also has the calls that only other rules have admitted.
-  const last = assess(taken.workspace, judged)
+  const last = assess(waiting.workspace, judged)
   const written = allowItems(
     last,
     inheritedItems(last, replacement).map((item) => ({ ...item, reason: answer.reason })),
@@ -118,7 +123,13 @@ function renamePattern(
 }
 
 /** Returns the denials and the waits under the new name. A wait keeps its id and its date, so that one answer ends both. */
-function renamedConnections(assessment: ClusterAssessment, replacement: Replacement): readonly DecisionLine[] {
+function renamedConnections(
+  assessment: ClusterAssessment,
+  replacement: Replacement,
+): {
+  readonly denials: readonly PlacedDecision[]
+  readonly waits: readonly (PlacedWait & { readonly subject: DecidedConnection })[]
+} {
   const { former, successor } = replacement
   const { decisions } = assessment
   const { denials, waits } = decisionsNaming(decisions, former)
@@ -134,16 +145,14 @@ function renamedConnections(assessment: ClusterAssessment, replacement: Replacem
     const recorded = needsOfOwner(assessment, former).find((one) => idOfNeed(one) === denial.id)
     const need = recorded && counterpartOf(assessment, replacement, recorded)
     const id = need ? idOfNeed(need) : itemId('denied', successor.namespace, titleOfDecision({ subject }))
-    const line = printDecision({ verb: 'deny', id, subject, reason: decisions.byId.get(denial.id)?.reason })
+    const { reason } = decisions.byId.get(denial.id) ?? {}
     const namespaces = need ? namespacesOf(need).filter((name) => isHeld(assessment, name)) : [successor.namespace]
-    return namespaces.map((namespace) => ({ namespace, line }))
+    return namespaces.map((namespace): PlacedDecision => ({ verb: 'deny', id, subject, reason, namespace }))
   })
   const ofWaits = waits.flatMap(({ subject, ...wait }) =>
-    typeof subject === 'string'
-      ? []
-      : { namespace: successor.namespace, line: printWait({ ...wait, subject: rename(subject) }) },
+    typeof subject === 'string' ? [] : { ...wait, subject: rename(subject), namespace: successor.namespace },
   )
-  return [...ofDenials, ...ofWaits]
+  return { denials: ofDenials, waits: ofWaits }
 }
 
 /** Returns the stored lines of the former workload for its successor, at each end that the files close. */

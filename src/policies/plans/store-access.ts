@@ -6,18 +6,12 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { workloadFinderOf } from '#policies/assessment/find-workloads'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { cutsOfPattern } from '#policies/assessment/stated-cuts'
 import { targetOfView } from '#policies/assessment/target-of-view'
-import { patternsWith } from '#policies/decisions/stated-patterns'
-import { linesWithId } from '#policies/decisions/stored-ends'
-import type { PodsEnd } from '#policies/patterns/pattern'
-import { podEndsOf } from '#policies/patterns/pattern'
-import { isNarrower } from '#policies/patterns/pattern-scope'
 import { namespaceLineOf } from '#policies/reconcile/namespace-state'
-import type { StoredNamespace, StoreSetting } from '#policies/reconcile/store-lines'
+import type { StoredNamespace } from '#policies/reconcile/store-lines'
 import { storeLines } from '#policies/reconcile/store-lines'
 import type { StoredFile } from '#policies/store/decision-store'
-import { homeFileOf, parseAccessOf, parseTextOf } from '#policies/store/decision-store'
+import { homeFileOf, parseAccessOf } from '#policies/store/decision-store'
 import type { Permit } from '#policies/store/permits'
 import { keyOfPermit } from '#policies/store/permits'
 import type { AdoptedLines, Workspace } from '#policies/store/workspace'
@@ -27,34 +21,27 @@ import { answeredLinesOf } from './stored-lines'
 import { withWaits } from './wait-lines'
 
 /**
- * `views` are those of the namespaces that the command has decided something for. `given` has the files before it.
+ * `views` are those of the namespaces that the command has decided something for.
  * `firstLinesOf` is for namespaces without a `namespace` line, which then get one also if they have no other.
  */
 export function storeAccess(
-  given: Workspace,
   assessment: ClusterAssessment,
   views: readonly Assessed[],
   workspace: Workspace,
   firstLinesOf?: (view: Assessed) => AdoptedLines,
 ): Workspace {
   const homes = groupBy(views, (view) => (accessFileOf(workspace, view.namespace) ?? homeFileOf(view.input)).path)
-  const setting = storeSettingOf(assessment)
+  const setting = { decisions: assessment.decisions, findWorkloads: workloadFinderOf(assessment) }
   const files: StoredFile[] = []
-  for (const [path, { file, isOwn }] of storeOf(workspace)) {
-    const sharing = homes.get(path) ?? []
+  for (const [path, { file }] of storeOf(workspace)) {
+    const sharing = homes.get(path)
+    if (sharing === undefined) continue
     const namespaces = sharing.map((view) => storedNamespaceOf(view, (firstLinesOf ?? answeredLinesOf)(view)))
-    const isEdited = isOwn === true && file.text !== storeOf(given).get(path)?.file.text
-    if (
-      (firstLinesOf === undefined || sharing.length === 0) &&
-      namespaces.every(isEmpty) &&
-      !(isEdited && hasStatements(file)) &&
-      (sharing.length === 0 || file.access === undefined)
-    )
-      continue
+    if (firstLinesOf === undefined && file.access === undefined && namespaces.every(isEmpty)) continue
     const [first] = sharing
     const stored = storeLines(file, namespaces, {
       ...setting,
-      platform: first && platformLineOf(first, firstLinesOf?.(first)),
+      platform: platformLineOf(first, firstLinesOf?.(first)),
     })
     if (stored.text !== file.text || stored.access !== file.access) files.push(stored)
   }
@@ -65,16 +52,11 @@ export function storeAccess(
 export function addNamespaces(assessment: ClusterAssessment, namespaces: readonly string[]): Workspace {
   const { workspace } = assessment
   const views = namespaces.flatMap((name) => (hasStoredLines(workspace, name) ? [] : viewOf(assessment, name)))
-  return views.length === 0 ? workspace : storeAccess(workspace, assessment, views, workspace, answeredLinesOf)
+  return views.length === 0 ? workspace : storeAccess(assessment, views, workspace, answeredLinesOf)
 }
 
 function isEmpty({ lines, line }: StoredNamespace): boolean {
   return lines.permits.length + lines.notes.length === 0 && directions.every((one) => line[one] !== 'closed')
-}
-
-function hasStatements(file: StoredFile): boolean {
-  const { patterns, groups } = parseTextOf(file)
-  return groups.length > 0 || patterns.some(({ verb }) => verb === 'allow')
 }
 
 function storedNamespaceOf(view: Assessed, given: AdoptedLines): StoredNamespace {
@@ -92,19 +74,4 @@ function storedNamespaceOf(view: Assessed, given: AdoptedLines): StoredNamespace
   const isUndecided = (permit: Permit): boolean =>
     !decided.has(keyOfPermit(permit)) && !decided.has(`deny ${permit.facts.id}`)
   return { target, line, lines, disabled: given.disabled?.filter(isUndecided) ?? [] }
-}
-
-function storeSettingOf(assessment: ClusterAssessment): Omit<StoreSetting, 'platform'> {
-  const { decisions, inventory } = assessment
-  const findWorkloads = workloadFinderOf(assessment)
-  const isKnown = (end: PodsEnd): boolean => end.kind === 'labels' || findWorkloads(end.namespace, end.name).length > 0
-  return {
-    decisions,
-    findWorkloads,
-    canMove: ({ id, pattern }) =>
-      linesWithId(decisions, id).length > 0 ||
-      (podEndsOf(pattern).every(isKnown) && cutsOfPattern(assessment, pattern).length === 0),
-    guaranteesAround: ({ pattern }) =>
-      patternsWith(assessment, 'deny').filter((guarantee) => isNarrower(inventory, pattern, guarantee.pattern)),
-  }
 }

@@ -8,15 +8,14 @@ import { hasServingRule } from '#policies/assessment/written-rules'
 import { idOfNeed } from '#policies/decisions/ids'
 import { linesOfWait } from '#policies/decisions/stored-ends'
 import { isWaitOfRange, presentTimeOf, waitOf } from '#policies/decisions/waits'
-import { type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
+import { choiceVerbs } from '#policies/items/choices'
 import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { canWait, hasId, type Item, type ListedItem, offersOf } from '#policies/items/item'
-import { setsOfItem } from '#policies/items/sets-of-item'
 import { isPrediction, type Need, namespacesOf } from '#policies/needs/need'
 import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisionFiles, editDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
-import { printDecision, printWait, removeDecisionLines } from '#policies/store/decisions-text'
+import { printDecision, removeDecisionLines } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
 import { allowEdits } from '#policies/write/line-edit'
 import { type Choices, missingItemError, reasonsOf } from './choose-items'
@@ -26,6 +25,7 @@ import { findAllowedItem, findDecidedItem, type Listing, needOfId } from './find
 import { lackingIn } from './lacking-rules'
 import { currentLinesOf } from './stored-lines'
 import { answerEdits, askAgainEdits, waitEdits, withWaits } from './wait-lines'
+import { type PlacedWait, writeWaits } from './write-decisions'
 import { writeEdits } from './write-edits'
 
 /** Returns choices in which each asked id is allowed too, because its rules are the same, and the other ids are the `answers`. */
@@ -60,31 +60,19 @@ export function updateWaits(before: Listing, after: ClusterAssessment, choices: 
   const { ask = [] } = choices
   const answered = storeAnswers(before, after, choices)
   const ended = endWaits(before, { ...after, workspace: answered.workspace }, choices)
-  const reasons = reasonsOf(choices)
-  const lines = ask.flatMap((id) => waitLines(after, askedItem(before, id), id, reasons.get(id)))
-  const added = editDecisions(ended.workspace, [
-    ...lines,
-    ...confirmationLines(before, choices),
-    ...denialsOfSilentWaits(before, choices),
-  ])
+  const added = editDecisions(ended.workspace, confirmationLines(before, choices))
   if (ask.length === 0) return editedSince(after.workspace, added.workspace)
-  const namespaces = ask
-    .flatMap((id) => askedItem(before, id).connections.flatMap(namespacesOf))
-    .filter((name) => isHeld(after, name))
-  const asked = assess(added.workspace, after.judged)
-  const views = [...new Set(namespaces)].map((name) => viewOf(asked, name))
-  const marked = writeEdits(
-    asked,
-    views.flatMap((view) => waitEdits(view, currentLinesOf(view))),
-  )
-  return editedSince(after.workspace, marked.workspace)
+  const reasons = reasonsOf(choices)
+  const waits = ask.flatMap((id) => newWaits(after, askedItem(before, id), id, reasons.get(id)))
+  const namespaces = ask.flatMap((id) => askedItem(before, id).connections.flatMap(namespacesOf))
+  return editedSince(after.workspace, writeWaits(assess(added.workspace, after.judged), waits, namespaces).workspace)
 }
 
 /** Stores each answer in the lines of its connection. That outranks its `wait` lines, wherever they remain. */
 function storeAnswers(before: Listing, after: ClusterAssessment, choices: Choices): Edited {
   const { ask = [] } = choices
   const reasons = reasonsOf(choices)
-  const answers = answeredItems(before, choices, 'allow')
+  const answers = allowedWaits(before, choices)
   // With --owner, the files of the server can be another team's.
   const namespacesOfAnswer = ({ id, namespace }: ListedItem): readonly string[] => [
     namespace,
@@ -115,36 +103,21 @@ function storeAnswers(before: Listing, after: ClusterAssessment, choices: Choice
   return writeEdits(after, edits)
 }
 
-function answeredItems({ items }: Listing, choices: Choices, verb: ChoiceVerb): readonly ListedItem[] {
-  const isAnswered = ({ id }: Item): boolean => [choices[verb], choices.answers].every((ids) => ids?.includes(id))
+function allowedWaits({ items }: Listing, choices: Choices): readonly ListedItem[] {
+  const isAnswered = ({ id }: Item): boolean => [choices.allow, choices.answers].every((ids) => ids?.includes(id))
   return items.filter((item) => item.situation.kind === 'connection-waiting' && offersOf(item).some(isAnswered))
 }
 
-/** Returns a denial for each line of a blocked wait whose connections are not in the input. */
-function denialsOfSilentWaits(before: Listing, choices: Choices): readonly DecisionLine[] {
-  const reasons = reasonsOf(choices)
-  return answeredItems(before, choices, 'deny')
-    .filter((item) => item.connections.length === 0 && setsOfItem(before.assessment, item).length === 0)
-    .flatMap(({ id, namespace }) =>
-      before.assessment.decisions.waits
-        .filter((wait) => wait.id === id)
-        .map(({ subject }) => ({
-          namespace,
-          line: printDecision({ verb: 'deny', id, subject, reason: reasons.get(id) }),
-        })),
-    )
-}
-
 /**
- * Returns a `wait` line for each connection of the item.
- * A line is only in the client's namespace, whose team answers. Asking again does not extend a wait.
+ * Returns a wait for each connection of the item.
+ * It is stored only in the client's namespace, whose team answers. Asking again does not extend a wait.
  */
-function waitLines(
+function newWaits(
   after: ClusterAssessment,
   item: ListedItem,
   id: string,
   reason: string | undefined,
-): readonly DecisionLine[] {
+): readonly PlacedWait[] {
   return item.connections.flatMap((need) => {
     const wait = waitOf(after, need)
     const isInsideRange =
@@ -152,7 +125,10 @@ function waitLines(
     if (isPrediction(need) || (wait !== undefined && !isInsideRange)) return []
     return {
       namespace: namespacesOf(need).find((name) => isHeld(after, name)) ?? item.namespace,
-      line: printWait({ id, subject: subjectOfNeed(need), since: wait?.since ?? presentTimeOf(after), reason }),
+      id,
+      subject: subjectOfNeed(need),
+      since: wait?.since ?? presentTimeOf(after),
+      reason,
     }
   })
 }

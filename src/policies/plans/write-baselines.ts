@@ -17,11 +17,11 @@ import { type OpenRulesView, openItems } from '#policies/items/codes/rule-open'
 import type { Acceptance, Item } from '#policies/items/item'
 import { accessOfBaseline } from '#policies/items/pattern-access'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
+import { removeDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { anyNamespace } from '#policies/record/required-labels'
 import { titleOfDecision } from '#policies/store/decisions'
-import { printDecision } from '#policies/store/decisions-text'
+import { printSubject } from '#policies/store/decisions-text'
 import { dnsProxyId } from '#policies/store/item-id'
 import type { Permit } from '#policies/store/permits'
 import { allowEdits } from '#policies/write/line-edit'
@@ -31,6 +31,7 @@ import { followAcceptances } from './follow-acceptances'
 import type { AllowedPeer } from './permits-of-rules'
 import { permitsForDns, permitsOfAddition, rejectUnchosen } from './permits-of-rules'
 import { selectorEndOf } from './workload-ends'
+import { storeWithoutLine } from './write-decisions'
 import { writeEdits } from './write-edits'
 
 export type BaselineOffer = NonNullable<Item['offer']>
@@ -84,12 +85,8 @@ export function writeOffers(
       return newOpenRules(viewOf(before, name), viewOf(after, name)).map((one) => ({ ...one, reason }))
     }),
   ]
-  const lines = acceptances.map(({ namespace, ...rest }) => ({
-    namespace,
-    line: printDecision({ ...rest, verb: 'accept' }),
-  }))
-  const stored = editDecisions(edited.workspace, lines)
-  return editedSince(before.workspace, stored.workspace)
+  const decisions = acceptances.map((one) => ({ ...one, verb: 'accept' as const }))
+  return editedSince(before.workspace, storeWithoutLine(edited.workspace, decisions))
 }
 
 /** Undoes baselines. The connections that depended on them, and that nobody has allowed, become items again. */
@@ -109,8 +106,9 @@ function permitsOfBaseline(
   reason: string | undefined,
 ): readonly Permit[] {
   const { direction, peer: owner, protocol, port } = baseline
-  const title = titleOfDecision({ subject: connectionOfBaseline(baseline) })
-  const facts = { verb: 'allow', id: idOfBaseline(baseline), title, by: 'baseline', reason } as const
+  const subject = connectionOfBaseline(baseline)
+  const [title, subjects] = [titleOfDecision({ subject }), [printSubject(subject)]]
+  const facts = { verb: 'allow', id: idOfBaseline(baseline), title, by: 'baseline', reason, subjects } as const
   const peersOf = (end: AccessEnd | undefined): readonly AllowedPeer[] =>
     end === undefined ? [] : [{ ends: [end], ports: [accessPort(protocol, port)] }]
   const atPods = namespaces

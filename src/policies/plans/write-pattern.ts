@@ -174,20 +174,25 @@ function pendingAcceptances(
   return [...open, ...wideItems(view, wideRulesOf(view))].flatMap(({ accepts = [] }) => accepts)
 }
 
-/** Stores an acceptance for each new wide rule. Whoever allows a wide pattern has accepted its rules. */
+/** Stores an acceptance for each new wide rule. The line of a wide pattern accepts its rules too, but does not reach the cluster. */
 function withAcceptances(
   before: ClusterAssessment,
   after: ClusterAssessment,
   written: Edited,
-  { reason }: StatedPattern,
+  stated: StatedPattern,
 ): Edited {
+  const pendingIn = (assessment: ClusterAssessment, name: string): readonly Acceptance[] => {
+    const { decisions } = assessment
+    const patterns = decisions.patterns.filter(({ id }) => id !== stated.id)
+    return pendingAcceptances({ ...viewOf(assessment, name), decisions: { ...decisions, patterns } })
+  }
   const lines = [...written.paths.keys()].flatMap((name) => {
-    const known = new Set(pendingAcceptances(viewOf(before, name)).map(({ id }) => id))
-    return pendingAcceptances(viewOf(after, name))
+    const known = new Set(pendingIn(before, name).map(({ id }) => id))
+    return pendingIn(after, name)
       .filter(({ id }) => !known.has(id))
       .map(({ namespace, ...accepted }) => ({
         namespace,
-        line: printDecision({ ...accepted, verb: 'accept', reason }),
+        line: printDecision({ ...accepted, verb: 'accept', reason: stated.reason }),
       }))
   })
   const covered = removeDecisions(written.workspace, withdrawnAcceptances(before, after, written.paths.keys()))

@@ -56,7 +56,7 @@ export function editPolicies(
 }
 
 /** The decisions file of a namespace, the one at the root of its directory, or another that it reads. */
-type DecisionsHome = { readonly namespace: string; readonly isAtRoot?: boolean; readonly path?: string }
+export type DecisionsHome = { readonly namespace: string; readonly isAtRoot?: boolean; readonly path?: string }
 
 export type DecisionLine = DecisionsHome & { readonly line: string }
 
@@ -90,7 +90,7 @@ export function editDecisionFiles<Change extends DecisionsHome>(
   return editStoredFiles(workspace, changes, (file, own) => withDecisionsText(file, edit(file.text, own)))
 }
 
-function editStoredFiles<Change extends DecisionsHome>(
+export function editStoredFiles<Change extends DecisionsHome>(
   workspace: Workspace,
   changes: readonly Change[],
   edit: (file: StoredFile, changes: readonly Change[]) => StoredFile,

@@ -4,17 +4,17 @@ import type { AccessLine } from '#policies/access/access-line'
 import { isNote, namespacesOfLine } from '#policies/access/access-line'
 import type { AccessContent } from '#policies/store/access-content'
 import type { StoredFile } from '#policies/store/decision-store'
-import { parseAccessOf } from '#policies/store/decision-store'
+import { parseAccessOf, parseTextOf } from '#policies/store/decision-store'
 import type { Decisions } from '#policies/store/decisions'
+import { inPresentFormat, removeRemovalLines } from '#policies/store/decisions-text'
 import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { NamespaceLine } from '#policies/store/lines/namespace-line'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
-import type { MoveSetting } from '#policies/store/move-decisions'
-import { moveDecisions } from '#policies/store/move-decisions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { linesInNamespace, linesOfPermits, withFacts } from '#policies/store/permits'
 import { printAccessFile } from '#policies/store/print-access-file'
+import { connectionsOfTitle } from '#policies/store/titled-ends'
 import { evidenceInRules } from './rule-evidence'
 import type { ReconcileTarget } from './target'
 
@@ -27,9 +27,13 @@ export type StoredNamespace = {
   readonly disabled?: readonly Permit[]
 }
 
-export type StoreSetting = Omit<MoveSetting, 'lines' | 'namespaces'> & {
+export type StoreSetting = {
+  /** Those of all files. */
+  readonly decisions: Decisions
   /** Undefined if the command knows no more of it than the file does. */
-  readonly platform: PlatformLine | undefined
+  readonly platform?: PlatformLine | undefined
+  /** `lines` take the place of all that the file has. */
+  readonly added?: Partial<Pick<AccessContent, 'lines' | 'patterns' | 'groups' | 'movedNotes'>>
   readonly findWorkloads: WorkloadFinder
   /** False for the line of a pattern that ends with this write. */
   readonly isStated?: ((stated: StatedPattern) => boolean) | undefined
@@ -44,11 +48,43 @@ export function storeLines(
   const old = parseAccessOf(file)
   const names = new Set(namespaces.map(({ line }) => line.name))
   const others = [...old.context.namespaces.values()].filter(({ name }) => !names.has(name))
-  const all = [...namespaces.map(({ lines }) => lines), ...others.map(({ name }) => linesInNamespace(old.lines, name))]
-  const converted = [...names, ...others.map(({ name }) => name)]
+  const { lines = linesAfterWrite(file, namespaces), patterns = [], groups = [], movedNotes } = setting.added ?? {}
+  const own = [...old.patterns.filter(setting.isStated ?? (() => true)), ...patterns]
+  const platform = setting.platform ?? (old.hasPlatform ? old.context.platform : undefined)
+  const content: AccessContent = {
+    lines,
+    movedNotes,
+    platform,
+    namespaces: [
+      ...namespaces.map(({ line }) => line),
+      ...others.map((line) => ({ ...line, kind: line.kind ?? old.context.platform.kind })),
+    ].map((line) => ({
+      ...line,
+      kind: line.kind === platform?.kind ? undefined : line.kind,
+    })),
+    patterns: withInherited(own, lines, setting.decisions),
+    groups: [...old.groups, ...groups],
+    findWorkloads: setting.findWorkloads,
+    seenById: evidenceWithoutRule(namespaces),
+    disabled: linesOfPermits(namespaces.flatMap(({ disabled = [] }) => disabled)),
+  }
+  return {
+    ...file,
+    text: inPresentFormat(withoutEndedRemovals(file, lines)),
+    access: printAccessFile(old, content, file.access?.includes('\r\n') ? '\r\n' : '\n'),
+  }
+}
+
+/** Returns all lines of a file, with these in the place of their namespaces' stored ones. */
+export function linesAfterWrite(file: StoredFile, namespaces: readonly StoredNamespace[]): readonly AccessLine[] {
+  const old = parseAccessOf(file)
+  const names = new Set(namespaces.map(({ line }) => line.name))
+  const others = [...old.context.namespaces.keys()].filter((name) => !names.has(name))
+  const all = [...namespaces.map(({ lines }) => lines), ...others.map((name) => linesInNamespace(old.lines, name))]
+  const converted = [...names, ...others]
   // A line between two of its namespaces was changed with the first.
   const isReplaced = (note: AccessLine): boolean => namespacesOfLine(note).some((name) => names.has(name))
-  const lines = [
+  return [
     ...linesOfPermits(
       withFacts(
         all.flatMap(({ permits }) => permits),
@@ -61,30 +97,17 @@ export function storeLines(
       .flatMap((row) => row.lines)
       .filter((line) => isNote(line) && !namespacesOfLine(line).some((name) => converted.includes(name))),
   ]
-  const moved = moveDecisions(file, { ...setting, lines, namespaces: converted })
-  const own = [...old.patterns.filter(setting.isStated ?? (() => true)), ...moved.patterns]
-  const platform = setting.platform ?? (old.hasPlatform ? old.context.platform : undefined)
-  const content: AccessContent = {
-    ...moved,
-    platform,
-    namespaces: [
-      ...namespaces.map(({ line }) => line),
-      ...others.map((line) => ({ ...line, kind: line.kind ?? old.context.platform.kind })),
-    ].map((line) => ({
-      ...line,
-      kind: line.kind === platform?.kind ? undefined : line.kind,
-    })),
-    patterns: withInherited(own, moved.lines, setting.decisions),
-    groups: [...old.groups, ...moved.groups],
-    findWorkloads: setting.findWorkloads,
-    seenById: evidenceWithoutRule(namespaces),
-    disabled: linesOfPermits(namespaces.flatMap(({ disabled = [] }) => disabled)),
-  }
-  return {
-    ...file,
-    text: moved.text,
-    access: printAccessFile(old, content, file.access?.includes('\r\n') ? '\r\n' : '\n'),
-  }
+}
+
+/** A removal ends when its connection has a line again. */
+function withoutEndedRemovals(file: StoredFile, lines: readonly AccessLine[]): string {
+  const { removals } = parseTextOf(file)
+  if (removals.length === 0) return file.text ?? ''
+  const decided = new Set(lines.flatMap(({ id, title = '' }) => [id, ...connectionsOfTitle(title)]))
+  return removeRemovalLines(
+    file.text ?? '',
+    removals.filter(({ id, title }) => decided.has(id) || decided.has(title)),
+  )
 }
 
 /** A directory repeats the line of a pattern that another one states, so that it can be compiled alone. */

@@ -34,13 +34,13 @@ import { expandTested } from '#policies/plans/expand-tested'
 import { findDecidedItem, type Listing, needOfId, only } from '#policies/plans/find-item'
 import { finishWrite } from '#policies/plans/finish-write'
 import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
+import { limitToDirection } from '#policies/plans/limit-to-direction'
 import { decideReplacement } from '#policies/plans/replace-workload'
 import { withTriedChoices } from '#policies/plans/try-choices'
 import { askedItem } from '#policies/plans/update-waits'
 import { type BaselineOffer, withdrawBaselines, writeOffers } from '#policies/plans/write-baselines'
 import { rejectHandEdits } from '#policies/plans/write-edits'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { editDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import type { NeedVerdict, Obstacle } from '#policies/standing/judge-need'
 import type { StatedGroup } from '#policies/store/decisions'
@@ -255,13 +255,10 @@ function decideListed(listed: Listed, judged: ReadonlySet<string>): Outcome {
     before = { ...tried(undecided(assess(closing.workspace, judged), closing, given.workspace), assess), shown: seen }
   }
   const allow = setting.allow?.filter((id) => !offered.some((item) => item.id === id))
-  const notes =
-    direction === undefined
-      ? []
-      : [...judged].map((namespace) => ({ namespace, line: `direction ${namespace} ${direction}` }))
   const { taken, settled, leftOut, ...decided } = applyDecisions(before, { ...setting, allow }, assess)
   const resolving = withClusterDns(assess(decided.workspace, judged), decided.paths.keys())
-  const { workspace } = editDecisions(updateOpenLines(shown, assess(resolving, judged), setting, taken), notes)
+  const updated = updateOpenLines(shown, assess(resolving, judged), setting, taken)
+  const workspace = direction === undefined ? updated : limitToDirection(updated, judged, direction)
   // The default deny of a template is written by hand.
   const isWritten = (namespace: string): boolean => viewOf(given, namespace).parsed.templated.length === 0
   const assumed = new Map([...closing.assumed].filter(([namespace]) => !isWritten(namespace)))

@@ -54,7 +54,7 @@ export function keepCopiesCurrent(
       : {},
   )
   const { edited } = outcome
-  // A write has moved decisions into their lines.
+  // The last steps of a write come after its assessment.
   const decisions = edited.paths.size === 0 ? outcome.assessment.decisions : decisionsOfWorkspace(edited.workspace)
   const after = { ...outcome.assessment, workspace: edited.workspace, decisions }
   const applied = after.today.policyIndex.cluster

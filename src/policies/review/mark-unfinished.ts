@@ -5,7 +5,7 @@ import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import type { NamespaceLine } from '#policies/store/lines/namespace-line'
-import { withUnfinishedMark } from '#policies/store/unfinished-mark'
+import { withNamespaceFields } from '#policies/store/namespace-fields'
 import type { Workspace } from '#policies/store/workspace'
 import type { Outcome } from './close-namespaces'
 import type { NamespaceReport } from './report-namespace'
@@ -22,7 +22,7 @@ export function markUnfinished<Review extends DecidedReview>(review: Review): Re
   const marked = review.reports.flatMap((report) => markOf(review, report))
   if (marked.length === 0) return review
   const workspace = marked.reduce(
-    (files, { namespace, isUnfinished }) => withUnfinishedMark(files, namespace, isUnfinished),
+    (files, { namespace, isUnfinished }) => withNamespaceFields(files, namespace, { isUnfinished }),
     review.workspace,
   )
   const edited = editedSince(review.workspace, workspace)

@@ -31,7 +31,7 @@ import { blockedOf } from '#policies/standing/blocked'
 import { copiedInput } from '#policies/store/copied-decisions'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { parseInput, rememberedDirections } from '#policies/store/workspace'
-import { withUpgradedFiles } from '#policies/upgrade/upgrade-files'
+import { withMovedDecisions, withUpgradedFiles } from '#policies/upgrade/upgrade-files'
 import { closeNamespaces, judgeApplied, type Outcome, previewNamespaces, type ReviewOptions } from './close-namespaces'
 import { judgeUnrecorded, withUnjudgedItems } from './judge-unrecorded'
 import { keepClusterClosed } from './keep-cluster-closed'
@@ -201,7 +201,10 @@ function decideChoices(
   decide: (files: ClusterAssessment, setting: ClusterSetting) => Outcome,
 ): Outcome {
   const review = (start: ClusterAssessment, own: ClusterSetting): Outcome =>
-    keepCopiesCurrent(start, own, (choices) => decide(start, { ...own, ...choices }))
+    keepCopiesCurrent(start, own, (choices) => {
+      const decided = decide(start, { ...own, ...choices })
+      return { ...decided, edited: withMovedDecisions(start.workspace, decided.assessment, decided.edited) }
+    })
   const outcome = review(given, setting)
   const removals = rememberRemovals(given, outcome.assessment, outcome.edited.workspace, setting)
   if (removals.paths.size === 0) return outcome

@@ -20,7 +20,6 @@ import { maxListedPorts } from '#policies/store/lines/expand-stated'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import type { LineContext } from '#policies/store/lines/resolve-word'
 import type { WorkloadTable } from '#policies/store/lines/workload-line'
-import type { MoveSetting } from '#policies/store/move-decisions'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { storeOf, withStoredFiles } from '#policies/store/workspace'
@@ -64,18 +63,13 @@ function withDefinitions(
     cluster?.findWorkloads(namespace, name) ??
     []
   const platform = hasPlatform && cluster ? { ...context.platform, ...cluster.addresses() } : undefined
-  const defined = storeLines(file, [], { ...keepingDecisions(workspace), platform, findWorkloads })
+  const defined = storeLines(file, [], { decisions: knownDecisions(workspace), platform, findWorkloads })
   const next = parseAccessOf(defined).context
   for (const stored of rows) {
     const [word] = undefinedWordsOf(next, stored)
     if (word !== undefined) throw badRequest(`${stored.place}: ${whyUndefined(word, ofFiles.workloads, cluster)}`)
   }
   return defined
-}
-
-/** Without objects, no pattern of an earlier release moves, because its exceptions depend on the labels of pods. */
-export function keepingDecisions(workspace: Workspace): Omit<MoveSetting, 'lines' | 'namespaces'> {
-  return { decisions: knownDecisions(workspace), canMove: () => false, guaranteesAround: () => [] }
 }
 
 function rejectGlob({ pattern, text }: EndWord, place: string): void {

@@ -29,7 +29,6 @@ import { joinLines, linesOfPermits } from '#policies/store/permits'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { parseInput, policiesInFiles, storeOf, withStoredFiles } from '#policies/store/workspace'
-import { keepingDecisions } from './define-words'
 import type { LineWarning } from './lines-report'
 
 export type NamespaceWrite = {
@@ -58,8 +57,7 @@ export function writeLines(
   for (const write of writes) rejectUnchosenRules(workspace, edited, write)
   const table = workloadsOfStore(storeOf(workspace))
   const setting = {
-    ...keepingDecisions(workspace),
-    platform: undefined,
+    decisions: knownDecisions(workspace),
     isStated,
     findWorkloads: findWorkloads ?? ((namespace: string, name: string) => table.get(`${namespace}/${name}`) ?? []),
   }

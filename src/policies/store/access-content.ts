@@ -20,7 +20,7 @@ export type AccessContent = {
   /** For each id whose rules were read: its evidence, if the comment of no rule has that. */
   readonly seenById?: ReadonlyMap<string, string | undefined>
   /** The comments of the lines that come from the decisions file, by their ids. */
-  readonly movedNotes?: ReadonlyMap<string, Omit<Annotated, 'text'>>
+  readonly movedNotes?: ReadonlyMap<string, Omit<Annotated, 'text'>> | undefined
   /** The lines that are printed as comments, because a person has deleted their rules. */
   readonly disabled?: readonly AccessLine[]
 }

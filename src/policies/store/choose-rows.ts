@@ -42,8 +42,7 @@ export function chooseRows(
           (stored) => printRowSet(stored.row) === printRowSet(row) || idsOfRow(stored).includes(id),
         )
         if (former !== undefined) replaced.delete(former)
-        const moved = at === 0 ? content.movedNotes?.get(linesById.get(id)?.[0]?.waitId ?? id) : undefined
-        const { comments = [], remark = '' } = former ?? moved ?? {}
+        const { comments = [], remark = '' } = former ?? {}
         return {
           row,
           text: printRow(row),
@@ -57,7 +56,9 @@ export function chooseRows(
     )
   const firsts = new Set([...groupBy(kept, ({ ids }) => ids[0]).values()].map(([first]) => first))
   const all = [...kept.map((one) => ({ ...one.stored, id: one.ids[0] ?? '', isFirst: firsts.has(one) })), ...added]
-  return [...groupBy(all, ({ text }) => text).values()].map(([{ id, isFirst, ...row }]) => {
+  return [...groupBy(all, ({ text }) => text).values()].map(([{ id, isFirst, ...chosen }]) => {
+    const moved = isFirst ? content.movedNotes?.get(linesById.get(id)?.[0]?.waitId ?? id) : undefined
+    const row = moved && chosen.comments.length === 0 && chosen.remark === '' ? { ...chosen, ...moved } : chosen
     const seen = content.seenById?.has(id) ? isFirst && content.seenById.get(id) : row.seen
     return seen ? { ...row, remark: `${row.remark} # seen: ${escapeControlCharacters(seen)}`.trim() } : row
   })

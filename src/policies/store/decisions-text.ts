@@ -1,7 +1,7 @@
 /**
  * The text of the decisions file, and of its copy in a cluster. A line is `VERB ID [TIME] SUBJECT [| KEY=VALUE ...] [# REMARK]`,
  * or `never|except PATTERN [| KEY=VALUE ...] [# REMARK]`. The order of the lines has no meaning.
- * It can also have a denial, a wait, an allowed pattern, a group or a direction. A write moves those to the access file.
+ * The copy also has denials, waits, allowed patterns and groups. So do the files of earlier releases, and one whose lines cannot hold them.
  */
 
 import { didYouMean } from '#base/closest-name'
@@ -47,7 +47,7 @@ export type DecisionsFile = {
 /** An `ask` line for a connection that a person has removed. */
 export type Removal = { readonly id: string; readonly title: string; readonly place: string }
 
-export const decisionsHeader = '# Guarantees, exceptions, accepted risks and declined offers. They write no rule.'
+const decisionsHeader = '# Guarantees, exceptions, accepted risks and declined offers. They write no rule.'
 export const decisionsFormat = 3
 const verbs = ['allow', 'deny', 'never', 'except', 'accept', 'decline', 'retire', 'ask', 'wait', 'group', 'direction']
 const undeclared = ' (not declared)'
@@ -302,6 +302,30 @@ function isRemoval(row: string): boolean {
   return /\|\s*removed\s*=/.test(row)
 }
 
+export function removeRemovalLines(text: string, removals: readonly Removal[]): string {
+  const numbers = new Set(removals.map(({ place }) => Number(place.slice(place.lastIndexOf(':') + 1))))
+  const kept: string[] = []
+  for (const [at, row] of rowsOf(text).entries()) {
+    if (numbers.has(at + 1)) takeComments(kept)
+    else kept.push(row)
+  }
+  return kept.join('')
+}
+
+/** Removes the comments at the end of these rows, and returns them. They belong to the next row. */
+export function takeComments(rows: string[]): readonly string[] {
+  const isComment = (row: string): boolean => row.trimStart().startsWith('#') && !isDecisionsHeader(row.trim())
+  return rows.splice(rows.findLastIndex((row) => !isComment(row)) + 1).map((row) => row.trim())
+}
+
+/** Returns the text with the header and the `format` line of this release. */
+export function inPresentFormat(text: string): string {
+  const rows = (text === '' ? [] : rowsOf(text))
+    .map((row) => row.replace(/\r?\n?$/, ''))
+    .filter((row) => splitVerb(row).verb !== 'format' && !isDecisionsHeader(row.trim()))
+  return [decisionsHeader, `format ${decisionsFormat}`, ...rows, ''].join(text.includes('\r\n') ? '\r\n' : '\n')
+}
+
 export function removeQuestionLines(text: string, ids: readonly string[]): string {
   return rowsOf(text)
     .filter((row) => !(splitVerb(row).verb === 'ask' && !isRemoval(row) && ids.includes(idOf(row))))
@@ -351,7 +375,7 @@ function idOf(row: string): string {
 }
 
 /** True for the first line that Portolan writes, also in an earlier format. */
-export function isDecisionsHeader(row: string): boolean {
+function isDecisionsHeader(row: string): boolean {
   return row === decisionsHeader || row.startsWith(olderDecisionsHeader)
 }
 

@@ -20,6 +20,7 @@ import { isReviewFile } from '#policies/store/decisions'
 import type { AdoptedLines, Workspace } from '#policies/store/workspace'
 import { accessFileOf, hasStoredLines, markedAccessIn, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { lostWaitNotes, withLostWaitsAllowed } from './lost-waits'
+import { moveDecisions } from './move-decisions'
 import { olderLinesOf } from './older-lines'
 import { placesOnDisk } from './places-on-disk'
 
@@ -78,7 +79,25 @@ function hasOlderFormat(assessment: ClusterAssessment, namespace: string): boole
 export function upgradeNamespaces(assessment: ClusterAssessment, namespaces: readonly string[]): Workspace {
   const { workspace } = assessment
   const views = namespaces.flatMap((name) => (hasStoredLines(workspace, name) ? [] : viewOf(assessment, name)))
-  return views.length === 0 ? workspace : storeAccess(workspace, assessment, views, workspace, upgradedLinesOf)
+  if (views.length === 0) return workspace
+  return moveInChangedFiles(assessment, workspace, storeAccess(assessment, views, workspace, upgradedLinesOf))
+}
+
+/** A merge can bring the rows of an earlier release into a converted decisions file. They move when a command changes it, or its access file. */
+export function withMovedDecisions(given: Workspace, after: ClusterAssessment, edited: Edited): Edited {
+  const workspace = edited.paths.size === 0 ? edited.workspace : moveInChangedFiles(after, given, edited.workspace)
+  return workspace === edited.workspace ? edited : editedSince(given, workspace)
+}
+
+function moveInChangedFiles(assessment: ClusterAssessment, given: Workspace, workspace: Workspace): Workspace {
+  const changed = ownFilesOf(storeOf(workspace)).filter(({ path, text, access }) => {
+    const old = storeOf(given).get(path)?.file
+    return old?.text !== text || old?.access !== access
+  })
+  return withStoredFiles(
+    workspace,
+    changed.map((file) => moveDecisions(file, assessment)),
+  )
 }
 
 /** Returns the lines that a namespace gets. */
