@@ -15,20 +15,25 @@ import { namespacesToStart } from './namespaces-to-start'
 
 type KeepClosedSetting = Choices & { readonly assess: Assessor; readonly start?: readonly string[] | undefined }
 
-/**
- * Stores `--start all` and the accepted open namespaces, and adds an item for each other open one.
- * `close` decides the other items.
- */
+/** Returns the choices without the ids of the open namespaces that they accept. */
+export function withoutOpenNamespaces(
+  given: ClusterAssessment,
+  started: ReadonlySet<string>,
+  choices: Choices,
+): Choices {
+  const open = new Set(itemsOf(given, started).map(({ id }) => id))
+  return { allow: choices.allow?.filter((id) => !open.has(id)), reasons: reasonsOf(choices), reason: undefined }
+}
+
+/** Stores `--start all` and the accepted open namespaces, and adds an item for each other open one. */
 export function keepClusterClosed(
   given: ClusterAssessment,
   started: ReadonlySet<string>,
   setting: KeepClosedSetting,
-  close: (choices: Choices) => Outcome,
+  outcome: Outcome,
 ): Outcome {
   const accepted = itemsOf(given, started).filter(({ id }) => setting.allow?.includes(id))
   const reasons = reasonsOf(setting)
-  const allow = setting.allow?.filter((id) => !accepted.some((item) => item.id === id))
-  const outcome = close({ ...setting, allow, reasons, reason: undefined })
   // A review that only assumes a default deny writes nothing.
   const remembers = setting.start?.includes('all') && outcome.assumed.size === 0 && !outcome.isRepair
   const lines: readonly DecisionLine[] = [

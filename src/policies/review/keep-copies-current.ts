@@ -41,18 +41,15 @@ type CopyState = {
   readonly copy: Copy
 }
 
-/** `decide` takes the choices about the other items. `given` has the files before the command. */
-export function keepCopiesCurrent(
-  given: ClusterAssessment,
-  choices: Choices,
-  decide: (choices: Choices) => Outcome,
-): Outcome {
+/** Returns the choices without the id that updates the copies. */
+export function withoutCopyChoice(choices: Choices): Choices {
+  if (!choices.allow?.includes(uncopiedId)) return {}
+  return { allow: choices.allow.filter((id) => id !== uncopiedId), reasons: reasonsOf(choices), reason: undefined }
+}
+
+/** `given` has the files before the command, and `outcome` those after its other choices. */
+export function keepCopiesCurrent(given: ClusterAssessment, choices: Choices, outcome: Outcome): Outcome {
   const isChosen = choices.allow?.includes(uncopiedId) === true
-  const outcome = decide(
-    isChosen
-      ? { allow: choices.allow?.filter((id) => id !== uncopiedId), reasons: reasonsOf(choices), reason: undefined }
-      : {},
-  )
   const { edited } = outcome
   // The last steps of a write come after its assessment.
   const decisions = edited.paths.size === 0 ? outcome.assessment.decisions : decisionsOfWorkspace(edited.workspace)

@@ -31,11 +31,11 @@ import { blockedOf } from '#policies/standing/blocked'
 import { copiedInput } from '#policies/store/copied-decisions'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { parseInput, rememberedDirections } from '#policies/store/workspace'
-import { withMovedDecisions, withUpgradedFiles } from '#policies/upgrade/upgrade-files'
+import { upgradeFiles, withGivenFormats, withGivenPlaces, withMovedDecisions } from '#policies/upgrade/upgrade-files'
 import { closeNamespaces, judgeApplied, type Outcome, previewNamespaces, type ReviewOptions } from './close-namespaces'
 import { judgeUnrecorded, withUnjudgedItems } from './judge-unrecorded'
-import { keepClusterClosed } from './keep-cluster-closed'
-import { keepCopiesCurrent } from './keep-copies-current'
+import { keepClusterClosed, withoutOpenNamespaces } from './keep-cluster-closed'
+import { keepCopiesCurrent, withoutCopyChoice } from './keep-copies-current'
 import { consultOtherCluster } from './like/consult-other-cluster'
 import type { OtherFiles } from './like/other-cluster'
 import { markUnfinished } from './mark-unfinished'
@@ -47,7 +47,7 @@ import { chooseUnused, removesUnused, type UnusedRemoval, withUnusedIds } from '
 import { replacingChartPolicies } from './replace-chart-policies'
 import { type NamespaceReport, type ReportSetting, reportNamespace } from './report-namespace'
 import { rejectUnknownTeam } from './team-sheet'
-import { withCheck } from './with-check'
+import { rejectBrokenInput, withCheck } from './with-check'
 import { withOtherNamespaces } from './with-other-namespaces'
 import { withSetLines } from './with-set-lines'
 
@@ -164,11 +164,7 @@ function reviewOne(evidence: Evidence, setting: ClusterSetting, namespace: strin
   if (setting.isUnrecorded) return reviewUnrecorded(evidence, given, setting)
   const outcome = input.isApplied
     ? withGuarantees(judgeApplied(given, [namespace], setting), namespace)
-    : withOtherNamespaces(
-        decideFiles(given, setting, (files, rest) => closeNamespaces(files, judged, rest)),
-        namespace,
-        setting,
-      )
+    : withOtherNamespaces(decideFiles(given, judged, setting), namespace, setting)
   return {
     ...outcome.edited,
     given: given.workspace,
@@ -181,37 +177,44 @@ function reviewOne(evidence: Evidence, setting: ClusterSetting, namespace: strin
   }
 }
 
-/** The decisions and the check see only the present format. */
-function decideFiles(
-  given: ClusterAssessment,
-  setting: ClusterSetting,
-  decide: (files: ClusterAssessment, setting: ClusterSetting) => Outcome,
-): Outcome {
-  return withUpgradedFiles(given, setting.assess, (upgraded) =>
-    withCheck(upgraded.workspace, setting, () =>
-      withSetLines(upgraded, setting, (files) => decideChoices(files, setting, decide)),
-    ),
-  )
+/** Runs the stages from the given files to the checked ones. The decisions and the check see only the present format. */
+function decideFiles(given: ClusterAssessment, started: ReadonlySet<string>, setting: ClusterSetting): Outcome {
+  const upgraded = upgradeFiles(given, setting.assess)
+  try {
+    rejectBrokenInput(upgraded.workspace, setting)
+    const typed = withSetLines(upgraded, setting)
+    const decided = withRemovals(typed, started, setting, decideChoices(typed, started, setting))
+    const edited = typed === upgraded ? decided.edited : editedSince(upgraded.workspace, decided.edited.workspace)
+    const checked = withCheck(upgraded.workspace, setting, { ...decided, edited })
+    return withGivenFormats(given, upgraded, checked)
+  } catch (error) {
+    throw withGivenPlaces(given, upgraded, error)
+  }
 }
 
-/** Runs `decide`, and brings the copies of the decisions up to date. */
-function decideChoices(
+/** Takes the choices about the items of the namespaces, then those about the whole cluster, and then updates the copies. */
+function decideChoices(given: ClusterAssessment, started: ReadonlySet<string>, setting: ClusterSetting): Outcome {
+  const closesCluster = setting.namespace === undefined && !setting.isUnrecorded
+  const ofCluster = { ...setting, ...withoutCopyChoice(setting) }
+  const ofItems = { ...ofCluster, ...(closesCluster && withoutOpenNamespaces(given, started, ofCluster)) }
+  const decided = setting.isUnrecorded ? judgeUnrecorded(given, ofItems) : closeNamespaces(given, started, ofItems)
+  const moved = { ...decided, edited: withMovedDecisions(given.workspace, decided.assessment, decided.edited) }
+  const closed = closesCluster ? keepClusterClosed(given, started, ofCluster, moved) : moved
+  return keepCopiesCurrent(given, setting, closed)
+}
+
+/** The connections of `--remove` are items again, which only their own ids may take. */
+function withRemovals(
   given: ClusterAssessment,
+  started: ReadonlySet<string>,
   setting: ClusterSetting,
-  decide: (files: ClusterAssessment, setting: ClusterSetting) => Outcome,
+  outcome: Outcome,
 ): Outcome {
-  const review = (start: ClusterAssessment, own: ClusterSetting): Outcome =>
-    keepCopiesCurrent(start, own, (choices) => {
-      const decided = decide(start, { ...own, ...choices })
-      return { ...decided, edited: withMovedDecisions(start.workspace, decided.assessment, decided.edited) }
-    })
-  const outcome = review(given, setting)
-  const removals = rememberRemovals(given, outcome.assessment, outcome.edited.workspace, setting)
-  if (removals.paths.size === 0) return outcome
-  // The removed connections are items again, which only their own ids may take.
-  const { assessment, items } = review(setting.assess(removals.workspace, given.judged), { ...setting, ...noChoices })
-  const edited = editedSince(given.workspace, removals.workspace)
-  return { ...outcome, assessment, items, edited }
+  const { workspace, paths } = rememberRemovals(given, outcome.assessment, outcome.edited.workspace, setting)
+  if (paths.size === 0) return outcome
+  const remembered = setting.assess(workspace, given.judged)
+  const { assessment, items } = decideChoices(remembered, started, { ...setting, ...noChoices })
+  return { ...outcome, assessment, items, edited: editedSince(given.workspace, workspace) }
 }
 
 /** The other ends of the namespace's needs and patterns, if its files have their policies too. */
@@ -254,11 +257,7 @@ function reviewAll(evidence: Evidence, setting: ClusterSetting): ClusterReview {
   const isApplied = [...workspace.values()].some((input) => input.isApplied)
   const wanted = namespacesToStart(given, setting.start ?? [])
   const started = new Set(names.filter((name) => wanted.has(name) || isStarted(viewOf(given, name))))
-  const outcome = isApplied
-    ? withGuarantees(judgeApplied(given, [], setting))
-    : decideFiles(given, setting, (files, rest) =>
-        keepClusterClosed(files, started, rest, (choices) => closeNamespaces(files, started, { ...rest, ...choices })),
-      )
+  const outcome = isApplied ? withGuarantees(judgeApplied(given, [], setting)) : decideFiles(given, started, setting)
   // What breaks today comes before what a default deny would break.
   const { clusterNeeds, today, standingOf } = outcome.assessment
   const repaired = [...clusterNeeds.all.values()].filter(
@@ -298,7 +297,7 @@ function withGuarantees(outcome: Outcome, namespace?: string): Outcome {
 }
 
 function reviewUnrecorded(evidence: Evidence, given: ClusterAssessment, setting: ClusterSetting): ClusterReview {
-  const judged = decideFiles(given, setting, judgeUnrecorded)
+  const judged = decideFiles(given, given.judged, setting)
   const isApplied = [...given.workspace.values()].some((input) => input.isApplied)
   const whole =
     isApplied && setting.listsUnjudged ? withUnjudgedItems(judged, judgeApplied(given, [], setting)) : judged

@@ -21,17 +21,16 @@ type CheckSetting = {
   readonly inputOf: (namespace: string) => NamespaceInput
 }
 
-/** `review` makes the decisions. */
-export function withCheck(given: Workspace, setting: CheckSetting, review: () => Outcome): Outcome {
-  const claimedIn = (workspace: Workspace): readonly string[] =>
-    [...workspace].flatMap(([name, { isApplied }]) =>
-      !isApplied && (setting.namespace ?? name) === name && hasStoredLines(workspace, name) ? name : [],
-    )
-  rejectBrokenFiles(given, claimedIn(given))
+/** Throws if a file is broken. It comes before any decision, so that the error names the line on disk. */
+export function rejectBrokenInput(given: Workspace, setting: CheckSetting): void {
+  rejectBrokenFiles(given, claimedIn(given, setting))
+}
+
+/** `given` has the files before the decisions. */
+export function withCheck(given: Workspace, setting: CheckSetting, outcome: Outcome): Outcome {
   const ofAbsent = setting.namespace === undefined ? conflictsOfAbsent(given, setting) : []
-  const outcome = review()
   const { assessment, edited, items } = outcome
-  const claimed = claimedIn(edited.workspace)
+  const claimed = claimedIn(edited.workspace, setting)
   if (claimed.length + ofAbsent.length === 0) return outcome
   const claim = { kind: 'directory', namespaces: claimed } as const
   const { conflicts, doubts } = checkFiles(edited.workspace, claim, objectFactsOf(assessment))
@@ -45,6 +44,12 @@ export function withCheck(given: Workspace, setting: CheckSetting, review: () =>
       ...uncheckedItems(doubts, namespaces, hasRunningObjects),
     ],
   }
+}
+
+function claimedIn(workspace: Workspace, { namespace }: CheckSetting): readonly string[] {
+  return [...workspace].flatMap(([name, { isApplied }]) =>
+    !isApplied && (namespace ?? name) === name && hasStoredLines(workspace, name) ? name : [],
+  )
 }
 
 /** Checks the namespaces that have lines, and no workload in the input. No decision of the review changes their files. */

@@ -5,20 +5,17 @@ import { printDay } from '#flows/instant'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { presentTimeOf } from '#policies/decisions/waits'
 import type { Choices } from '#policies/plans/choose-items'
-import { editedSince } from '#policies/reconcile/edited-since'
 import type { LinesSetting } from '#policies/source/lines-setting'
 import { removeConnection } from '#policies/source/remove-lines'
 import { setLines } from '#policies/source/set-lines'
-import type { Outcome } from './close-namespaces'
 import { knownObjectsOf } from './known-objects'
 
-/** `review` takes the files with these lines. */
+/** Returns `given` itself if there are no such lines. */
 export function withSetLines(
   given: ClusterAssessment,
   { lines = [], assess }: Pick<Choices, 'lines'> & { readonly assess: Assessor },
-  review: (assessment: ClusterAssessment) => Outcome,
-): Outcome {
-  if (lines.length === 0) return review(given)
+): ClusterAssessment {
+  if (lines.length === 0) return given
   const setting = linesSettingOf(given, assess)
   const workspace = lines.reduce((files, { verb, pattern, reason }) => {
     const { edited } =
@@ -27,8 +24,7 @@ export function withSetLines(
         : setLines(files, { verb, pattern, reason }, setting)
     return edited.workspace
   }, given.workspace)
-  const outcome = review(assess(workspace, given.judged))
-  return { ...outcome, edited: editedSince(given.workspace, outcome.edited.workspace) }
+  return assess(workspace, given.judged)
 }
 
 /** A review has read the objects already. */

@@ -31,36 +31,40 @@ export type Upgrade = {
   readonly withPlacesOnDisk: <Value>(value: Value) => Value
 }
 
-/** Runs `decide` on files of the present format. In its result, a file that no edit concerns has its given format again. */
-export function withUpgradedFiles<Result extends { readonly edited: Edited }>(
+/** Returns `given` itself if all of its files have the present format. */
+export function upgradeFiles(given: ClusterAssessment, assess: Assessor): ClusterAssessment {
+  const older = olderNamespacesOf(given)
+  return older.length === 0 ? given : assess(upgradeNamespaces(given, older), given.judged)
+}
+
+/** Returns the result of a review of the upgraded files, in which a file that no edit concerns has its given format again. */
+export function withGivenFormats<Result extends { readonly edited: Edited }>(
   given: ClusterAssessment,
-  assess: Assessor,
-  decide: (upgraded: ClusterAssessment) => Result,
+  upgraded: ClusterAssessment,
+  result: Result,
 ): Result & { readonly upgrade?: Upgrade } {
-  const older = [...given.workspace.keys()].filter((name) => hasOlderFormat(given, name))
-  if (older.length === 0) return decide(given)
-  const upgraded = assess(upgradeNamespaces(given, older), given.judged)
-  try {
-    const result = decide(upgraded)
-    const unedited = uneditedFilesOf(given.workspace, upgraded.workspace, result.edited)
-    const upgrade = {
-      notes: new Map(older.map((name) => [name, lostWaitNotes(viewOf(given, name))])),
-      withPlacesOnDisk: placesOnDisk(given.decisions, upgraded.decisions, unedited),
-    }
-    return {
-      ...result,
-      upgrade,
-      edited: editedSince(given.workspace, withStoredFiles(result.edited.workspace, unedited)),
-    }
-  } catch (error) {
-    if (error instanceof QueryError)
-      error.message = placesOnDisk(
-        given.decisions,
-        upgraded.decisions,
-        ownFilesOf(storeOf(given.workspace)),
-      )(error.message)
-    throw error
+  if (upgraded === given) return result
+  const unedited = uneditedFilesOf(given.workspace, upgraded.workspace, result.edited)
+  const upgrade = {
+    notes: new Map(olderNamespacesOf(given).map((name) => [name, lostWaitNotes(viewOf(given, name))])),
+    withPlacesOnDisk: placesOnDisk(given.decisions, upgraded.decisions, unedited),
   }
+  return {
+    ...result,
+    upgrade,
+    edited: editedSince(given.workspace, withStoredFiles(result.edited.workspace, unedited)),
+  }
+}
+
+/** Makes an error about the upgraded files name the lines of the given ones. */
+export function withGivenPlaces(given: ClusterAssessment, upgraded: ClusterAssessment, error: unknown): unknown {
+  if (upgraded === given || !(error instanceof QueryError)) return error
+  error.message = placesOnDisk(given.decisions, upgraded.decisions, ownFilesOf(storeOf(given.workspace)))(error.message)
+  return error
+}
+
+function olderNamespacesOf(assessment: ClusterAssessment): readonly string[] {
+  return [...assessment.workspace.keys()].filter((name) => hasOlderFormat(assessment, name))
 }
 
 /** Releases up to 0.10.0 wrote no access file, and also put their rules into handwritten policies. */
