@@ -10,8 +10,9 @@ import { editedSince } from '#policies/reconcile/edited-since'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { keyOfPermit } from '#policies/store/permits'
 import type { Workspace } from '#policies/store/workspace'
+import { accessFileOf } from '#policies/store/workspace'
 import { lackingIn } from './lacking-rules'
-import { storeAccess } from './store-access'
+import { isStoredAlready, storeAccess } from './store-access'
 import { storedLinesOf } from './stored-lines'
 
 /** Returns the files to write. It throws unless their rules have the access of the lines. */
@@ -24,7 +25,11 @@ export function finishWrite(given: ClusterAssessment, after: ClusterAssessment, 
     if (!rejected.has(name)) throw badRequest(`no file was changed, because the edit would break ${name}: ${message}`)
   // `after` can have a default deny that is only assumed.
   const written = { ...after, workspace }
-  const views = decided.map((namespace) => viewOf(written, namespace))
+  const isPrinted = (namespace: string): boolean =>
+    accessFileOf(workspace, namespace)?.access !== accessFileOf(given.workspace, namespace)?.access
+  const views = decided
+    .map((namespace) => viewOf(written, namespace))
+    .filter((view) => !(isPrinted(view.namespace) && isStoredAlready(view)))
   const stored = storeAccess(written, views, workspace)
   for (const namespace of decided) rejectLackingRules(given, stored, namespace)
   return editedSince(given.workspace, stored)

@@ -12,12 +12,14 @@ import type { StoredNamespace } from '#policies/reconcile/store-lines'
 import { storeLines } from '#policies/reconcile/store-lines'
 import type { StoredFile } from '#policies/store/decision-store'
 import { homeFileOf, parseAccessOf } from '#policies/store/decision-store'
-import type { Permit } from '#policies/store/permits'
+import { printNamespaceLine } from '#policies/store/lines/namespace-line'
+import { printPlatformLine } from '#policies/store/lines/platform-line'
+import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { keyOfPermit } from '#policies/store/permits'
 import type { AdoptedLines, Workspace } from '#policies/store/workspace'
 import { accessFileOf, hasStoredLines, rememberedDirections, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { platformLineOf } from './describe-cluster'
-import { answeredLinesOf } from './stored-lines'
+import { answeredLinesOf, storedLinesOf } from './stored-lines'
 import { withWaits } from './wait-lines'
 
 /**
@@ -53,6 +55,25 @@ export function addNamespaces(assessment: ClusterAssessment, namespaces: readonl
   const { workspace } = assessment
   const views = namespaces.flatMap((name) => (hasStoredLines(workspace, name) ? [] : viewOf(assessment, name)))
   return views.length === 0 ? workspace : storeAccess(assessment, views, workspace, answeredLinesOf)
+}
+
+/** True if the access file has the platform, the `namespace` line and the lines that `storeAccess` would give it. */
+export function isStoredAlready(view: Assessed): boolean {
+  const { workspace, namespace, input } = view
+  const { context, hasPlatform } = parseAccessOf(accessFileOf(workspace, namespace) ?? homeFileOf(input))
+  const [stored, { dns, nodes, apiServers, kind }] = [context.namespaces.get(namespace), context.platform]
+  if (stored === undefined || !hasPlatform || dns === undefined) return false
+  const line = namespaceLineOf(targetOfView(view), stored, rememberedDirections(namespace, input))
+  const wanted = { ...line, kind: line.kind === kind ? undefined : line.kind, lacksDns: stored.lacksDns }
+  const [before, after] = [storedLinesOf(view), withWaits(view, answeredLinesOf(view))]
+  const isSame = (part: keyof NamespaceLines): boolean =>
+    before[part].length === after[part].length && before[part].every((one, at) => one === after[part][at])
+  return (
+    isSame('permits') &&
+    isSame('notes') &&
+    printNamespaceLine(wanted) === printNamespaceLine(stored) &&
+    printPlatformLine({ ...platformLineOf(view), dns, nodes, apiServers }) === printPlatformLine(context.platform)
+  )
 }
 
 function isEmpty({ lines, line }: StoredNamespace): boolean {
