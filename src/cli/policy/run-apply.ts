@@ -32,8 +32,8 @@ import { isConfirmed, openCluster } from '../own-pod-options'
 import { leaveOutUnfinished } from './leave-out-unfinished'
 import {
   type ClusterPolicyObjects,
-  type DirectoryFlags,
   checkOpened,
+  type DirectoryFlags,
   openPrintedDirectory,
   readAppliedPolicies,
   rejectEmpty,
