@@ -9,8 +9,12 @@ const ends = ['pay', 'shop']
 const others = ['far', 'lab', 'ops']
 const apps = ['api', 'db', 'web']
 
-/** What the namespaces without an end have. Each has a policy for each workload, and two default denies. */
-export const ofOthers = { workloads: others.length * apps.length, policies: others.length * (apps.length + 2) } as const
+/** What the namespaces without an end have. Each has a policy for each workload, and two default denies, of which one has a rule. */
+export const ofOthers = {
+  workloads: others.length * apps.length,
+  rules: others.length * (apps.length + 1),
+  policies: others.length * (apps.length + 2),
+} as const
 
 export const writes = [
   ['allow', 'shop/web', 'pay/api:8080'],
