@@ -3,10 +3,12 @@ import { expect, test } from 'vitest'
 import { createContext } from '#diagnosis/context/context'
 import { parseCluster } from '#objects/manifests/parse-cluster'
 import { queryLibraryReview } from '#query/review/library-review'
+import type { ClusterSketch } from '../support/cluster-sketch'
 import { payObjects, call as recordedCall, reviewer } from '../support/review'
 import { copyOfCase } from '../support/review-copy'
 import { runWords } from '../support/run-words'
-import { call, closed, decisions } from '../support/stated-cases'
+import { call, closed, decisions, shop } from '../support/stated-cases'
+import { statedCluster } from '../support/stated-cluster'
 
 test('in an overlay, one command writes both ends of a call that only staging has made', async () => {
   const { review, read } = copyOfCase('carry')
@@ -69,4 +71,15 @@ test("the library's review tests a guarantee of its files", () => {
     status: 'not-ready',
     summary: { patterns: { guarantees: [{ status: 'violated' }] } },
   })
+})
+
+test('the printed pattern of a usual range of ports decides it, and a range that began late is still asked about', async () => {
+  const ports = (days: readonly number[]): ClusterSketch['calls'] =>
+    Array.from({ length: 27 }, (_, at) => ['shop/web', '10.30.0.5', 30_037 + at * 13, [days[at % days.length]]])
+  const allowRange = async (days: readonly number[]) => {
+    const cluster = statedCluster({ ...shop, calls: [...shop.calls, ...ports(days)] })
+    return cluster.close('--allow', 'shop/web -> 10.30.0.5:1024-65535')
+  }
+  expect(await allowRange([1, 2, 3, 4, 5, 6, 7, 8, 9])).toMatchObject({ code: 0, items: [] })
+  expect((await allowRange([7, 8, 9])).codes).toContain('connection-undecided')
 })

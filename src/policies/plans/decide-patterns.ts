@@ -11,7 +11,7 @@ import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
 import { guaranteeAgainst, overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { waitingItems } from '#policies/items/codes/connection-waiting'
-import { isUnexplained } from '#policies/items/irregularity'
+import { explainedRangeTest, isUnexplained } from '#policies/items/irregularity'
 import type { Item } from '#policies/items/item'
 import { hasId, offersOf } from '#policies/items/item'
 import { allowingRules } from '#policies/items/rule-parts'
@@ -194,7 +194,7 @@ function isUndecided(assessment: ClusterAssessment, namespace: string, need: Nee
   const hasRule =
     view.verdictOf(need).kind === 'allowed' &&
     allowingRules(view, need, directions).some(({ matched }) => matched.length > 0)
-  return !hasRule && !isDeniedByUser(view, need) && isUnexplained(view, need)
+  return !hasRule && !isDeniedByUser(view, need) && isUnexplained(view, need) && !explainedRangeTest(view)(need)
 }
 
 /** Returns the ids of the waits whose connections these patterns name exactly. Whoever states one has answered for it. */

@@ -1,7 +1,6 @@
 /** `connection-denied`: the policies deny recorded or declared connections, and the user has not decided them. */
 
 import { distinctValues } from '#base/distinct-values'
-import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import { canAllowName, canAllowPortRanges } from '#diagnosis/context/platform/plugin-view'
@@ -19,7 +18,6 @@ import {
   hasOnlyFailed,
   isDeclared,
   isGuessed,
-  isRecorded,
   type Need,
   namespacesOf,
   needTitle,
@@ -38,7 +36,7 @@ import { blockedFact, cautionsOf, obstacleFacts, otherEndFacts, sharedSettingFac
 import { denyChoices } from '../deny-choices'
 import { type Caution, declaredFacts, evidenceFacts, type Fact } from '../facts'
 import { alone, type Grouped, groupNeeds } from '../group-needs'
-import { irregularityOf, isUnexplained } from '../irregularity'
+import { irregularityOf, isUnexplained, unitsOfRange } from '../irregularity'
 import { type Item, withOnlyId } from '../item'
 import { canBeAllowed } from '../listing'
 import { type Network, networkChoiceOf, networkFor } from '../network-offer'
@@ -216,20 +214,6 @@ function traitsOf(assessed: Assessed, group: Grouped): Traits {
       ...tunnelRisks(assessed.inventory, inspected),
     ],
   }
-}
-
-/**
- * Returns one need for each workload of a range, with all of its traffic there. Each address or port of a changing group is new
- * or rare by itself, and only their sum shows whether the workload has always made such calls.
- */
-function unitsOfRange(needs: readonly Need[]): ReadonlyMap<Need, Need['facts']> {
-  // The pods of such a range replace each other too.
-  const isOfNamespaces = needs[0]?.bundle?.widening?.peer?.kind === 'pods'
-  const recorded = needs.filter(isRecorded)
-  const units = groupBy(recorded, ({ source }) => (isOfNamespaces ? undefined : source.owner))
-  return new Map(
-    [...units.values()].map((same) => [same.find(isDeclared) ?? same[0], same.flatMap(({ facts }) => facts)]),
-  )
 }
 
 function namedOwners(assessed: Assessed, needs: readonly Need[]): readonly PodOwner[] {
