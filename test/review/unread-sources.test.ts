@@ -40,7 +40,7 @@ async function repositoryWith(files: Record<string, string>, home = 'policies') 
   return { ...cluster, policy: (command: string) => cluster.run('policy', ...command.split(' ')) }
 }
 
-const claims = ['compile ./policies --check', 'print ./policies', 'block shop/api shop/db ./policies']
+const claims = ['compile ./policies --check', 'block shop/api shop/db ./policies']
 
 test.each([
   ['a template', 'debug.yaml.j2', allowAllIn('shop')],
@@ -53,6 +53,7 @@ test.each([
     const { code, out, err } = await policy(command)
     expect([command, code, out + err]).toEqual([command, 3, expect.stringContaining(name)])
   }
+  expect(await policy('print ./policies')).toMatchObject({ code: 0, err: expect.stringContaining(name) })
 })
 
 test('a manifest with a placeholder makes the check unknown, and nothing is printed', async () => {

@@ -24,15 +24,15 @@ export type CheckedDirectory = {
 }
 
 /**
- * Returns the status after it has printed the conflicts, or what it could not read. A doubt is only a note.
+ * Returns false after it has printed the conflicts. A doubt or an unread source is named, and stops no deployment.
  * The objects are those of `readCluster`, or else those that `policy compile` reads with the same flags.
  */
-export async function checkDirectory(
+export async function passesCheck(
   io: Io,
   checked: CheckedDirectory,
   flags: ContextFlags,
   readCluster?: () => Promise<Context>,
-): Promise<FilesVerdict['status']> {
+): Promise<boolean> {
   const { entry, directory, namespaces } = checked
   const workspace = new Map(entry.namespaces.map((name) => [name, entry.store.filesOf(name)]))
   const claim: FilesClaim = { kind: 'directory', namespaces: namespaces.length === 0 ? undefined : namespaces }
@@ -57,7 +57,7 @@ export async function checkDirectory(
           ...verdict.doubts.map((doubt) => `note: ${wordDoubt(doubt).join(' ')}`),
         ]
   for (const line of lines) io.err(`${escapeControlCharacters(line)}\n`)
-  return verdict.status === 'unknown' && verdict.unread.length === 0 ? 'ready' : verdict.status
+  return verdict.status !== 'not-ready'
 }
 
 function needsCompiling({ conflicts }: FilesVerdict): boolean {

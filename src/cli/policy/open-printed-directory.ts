@@ -14,7 +14,7 @@ import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
 import type { LoadedObjects } from '../input/read-inputs-objects'
 import type { Io } from '../io'
-import { checkDirectory } from './check-directory'
+import { passesCheck } from './check-directory'
 import { leaveOutUnfinished, unfinishedIn } from './leave-out-unfinished'
 import { namesObjects } from './names-objects'
 import { tuneCompilerForRepository } from './tune-v8'
@@ -49,15 +49,15 @@ export async function withReleases(
   return { ...opened, entry, policies: printedPoliciesOf(entry, wanted).policies }
 }
 
-/** Returns the status of the files, after it has printed why they are not ready. */
-export function checkOpened(
+/** Returns false after it has printed how the files contradict each other. */
+export function isConsistent(
   io: Io,
   { entry, directory, wanted }: OpenedDirectory,
   { namespace: _namespace, ...flags }: DirectoryFlags,
   refusal: string,
   readCluster?: () => Promise<Context>,
-): ReturnType<typeof checkDirectory> {
-  return checkDirectory(io, { entry, directory, namespaces: wanted, refusal }, flags, readCluster)
+): Promise<boolean> {
+  return passesCheck(io, { entry, directory, namespaces: wanted, refusal }, flags, readCluster)
 }
 
 /** It reads a cluster only if the flags name one. Returns undefined if no namespace remains. */

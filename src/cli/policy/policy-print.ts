@@ -52,7 +52,7 @@ export function addPolicyPrint(policy: Command, { io, end }: CommandContext): vo
 
 async function runPrint(io: Io, directory: string, flags: PrintFlags): Promise<ExitCode> {
   // Import lazily, because the help needs none of them.
-  const [{ openPrintedDirectory, checkOpened, rejectEmpty, withoutUnfinished }, { orderForApply }, kubectl] =
+  const [{ openPrintedDirectory, isConsistent, rejectEmpty, withoutUnfinished }, { orderForApply }, kubectl] =
     await Promise.all([
       import('./open-printed-directory'),
       import('#policies/apply/policy-order'),
@@ -61,8 +61,7 @@ async function runPrint(io: Io, directory: string, flags: PrintFlags): Promise<E
   const { first, trial } = flags
   const opened = await openPrintedDirectory(io, directory, flags)
   rejectEmpty(opened)
-  const status = await checkOpened(io, opened, flags, 'nothing was printed')
-  if (status === 'not-ready') return 1
+  if (!(await isConsistent(io, opened, flags, 'nothing was printed'))) return 1
   if (trial !== undefined)
     return (await import('./print-first-trial')).printFirstTrial(io, opened, flags, { periodMs: trial, output: 'text' })
 
@@ -81,7 +80,7 @@ async function runPrint(io: Io, directory: string, flags: PrintFlags): Promise<E
     return parts.map(kubectl.withEmptiedDirections)
   })
   io.out(printed.map(printPolicy).join(''))
-  return status === 'unknown' ? 3 : 0
+  return 0
 }
 
 /** An item of a List can lack its kind. */

@@ -32,8 +32,8 @@ import { isConfirmed, openCluster } from '../own-pod-options'
 import { leaveOutUnfinished } from './leave-out-unfinished'
 import {
   type ClusterPolicyObjects,
-  checkOpened,
   type DirectoryFlags,
+  isConsistent,
   openPrintedDirectory,
   readAppliedPolicies,
   rejectEmpty,
@@ -78,10 +78,7 @@ export async function runApply(io: Io, directory: string, flags: ApplyCommandFla
   }
   const readCluster = async (): Promise<Context> => (await readOnce()).context
   // A deny policy enforces its guarantee whatever the other files say, so their conflicts do not hold it up.
-  if (
-    !flags.denyPolicies &&
-    (await checkOpened(io, opened, source, 'nothing was written', readCluster)) === 'not-ready'
-  )
+  if (!flags.denyPolicies && !(await isConsistent(io, opened, source, 'nothing was written', readCluster)))
     return exitCodes.refused
   const { objects, context, applied } = await readOnce()
   const whole = await withReleases(opened, flags, context.cluster)
