@@ -59,8 +59,9 @@ describe.each(['app: postgres', 'name: db'])('after a workload gets the labels %
 
 describe('after the port of a Service has moved', () => {
   test('policy block closes the present port', async () => {
-    const shop = await repository('allow shop/web -> shop/api:8080,9090')
+    const shop = await repository('allow shop/web -> shop/api:8080')
     shop.write('k8s/api.yaml', manifest('api', undefined, 9090))
+    expect((await shop.policy('allow', 'shop/web', 'shop/api:9090')).code).toBe(0)
     expect((await shop.policy('block', 'shop/web', 'shop/api:80')).out).toMatch(/^BLOCKED .* shop\/api:9090\./)
   })
 
