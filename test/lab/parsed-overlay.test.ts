@@ -11,15 +11,17 @@ const top = mkdtempSync(join(tmpdir(), 'portolan-parsed-'))
 beforeAll(() => writeClosedCluster(top))
 afterAll(() => rmSync(top, { recursive: true }))
 
-const { rules, policies, workloads } = ofOthers
+const { policies, workloads } = ofOthers
 
 describeLab('a write in an overlay', () => {
   useRenderTools()
 
-  // The rules of each file are compared with the rendered ones.
   // Kustomize renders a small overlay whole, so the proof of the edit has each policy again.
-  test.for(writes)('policy %s parses each file once, each policy once per render, and no workload', async (words) => {
-    const expected = { files: policies + workloads, rules, policies: 2 * policies, workloads: 0 }
-    expect(await parsesOfOthers(top, 'overlay', words)).toEqual(expected)
-  })
+  test.for(writes)(
+    'policy %s parses each file once, and neither the rules nor the workloads of the others',
+    async (words) => {
+      const expected = { files: policies + workloads, rules: 0, policies: 2 * policies, workloads: 0 }
+      expect(await parsesOfOthers(top, 'overlay', words)).toEqual(expected)
+    },
+  )
 })

@@ -132,13 +132,13 @@ export function predictRendering(
   const idOf = (object: RawObject): string => JSON.stringify(refOfManifest(object))
   const isDeleted = (path: string): boolean => files.get(path) === deletedFile && rendered.get(path) !== deletedFile
   const kept = policies.flatMap((policy) => {
-    const { object, source, lock } = policy
-    const { file } = object.origin
+    const { file } = policy.object.origin
+    if (files.get(file) === rendered.get(file)) return policy
     if (isDeleted(file)) return []
+    const { object, source, lock } = policy
     const edited = source && changed.get(file)?.find((one) => idOf(one) === idOf(source))
     // The file stays for its other objects.
-    if (source !== undefined && lock === undefined && edited === undefined && files.get(file) !== rendered.get(file))
-      return []
+    if (source !== undefined && lock === undefined && edited === undefined) return []
     if (source === undefined || edited === undefined) return policy
     const value = lock === undefined ? withVariables(edited, source, object).value : object.value
     return { ...policy, object: { ...object, value, origin: edited.origin } }

@@ -171,7 +171,7 @@ function renderPieces(
   const { slot, home, pieces: withHome } = choosePlace(repository, { cluster, slots, contents, wanted }, scope)
   const files = new Map<string, string>()
   // A policy that loses its last rule is deleted, and so taken out of the kustomization that lists it.
-  const listing = ours.flatMap((policy) => (policy.lock === undefined && policy.slot?.kustomization) || [])
+  const listing = ours.flatMap((policy) => (policy.source && !policy.isShared && policy.slot?.kustomization) || [])
   for (const path of [...policies.map(({ object }) => object.origin.file), slot.kustomization ?? [], listing].flat()) {
     const text = repository.textOf(path)
     if (text !== undefined) files.set(path, text)
@@ -241,12 +241,14 @@ function collectPolicies(
         if (isOurs && contentOf(first) !== contentOf(object))
           doubts.push(`${first.origin.file} and ${object.origin.file} both define ${key}`)
       } else if (isOurs || validCluster(object)) {
-        const lock = piece.isStray ? `nothing is known to deploy ${object.origin.file}` : lockOf(traced, sharerOf)
         policies.set(key, {
           ...traced,
           object: inNamespace(object, namespaceOf(object) ?? ''),
-          lock,
-          isShared: lock !== undefined && traced.source !== undefined && sharerOf(object.origin.file) !== undefined,
+          // It compares the rules of the file with the rendered ones, which only a command about this namespace needs.
+          get lock() {
+            return piece.isStray ? `nothing is known to deploy ${object.origin.file}` : lockOf(traced, sharerOf)
+          },
+          isShared: traced.source !== undefined && sharerOf(object.origin.file) !== undefined,
           release: releaseOfRendered(repository, piece, traced, namespace),
           piece,
           sourceKeys: [relative(repository.root, object.origin.file), keyOfPiece(repository.root, piece)],
