@@ -44,7 +44,7 @@ function writePods(bytes: number): string {
   const path = join(directory, 'pods.json')
   const file = openSync(path, 'w')
   writeSync(file, '{"kind": "List", "apiVersion": "v1", "items": [')
-  for (let index = 0, size = 0; size < bytes; ) {
+  for (let index = 0, size = 0; size < bytes;) {
     const block = Array.from({ length: 1000 }, () => pod(index++)).join(',\n')
     size += writeSync(file, size === 0 ? block : `,\n${block}`)
   }

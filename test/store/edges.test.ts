@@ -35,7 +35,7 @@ describeStores('workload edges', (opened) => {
     const first = await store.edges({ since: noon, until: noon + 3_600 * second }, { limit: 100 })
     expect(first.rows.find(({ to }) => to.workload?.name === 'db')?.hits).toBe(8)
     const pages = []
-    for (let cursor: string | undefined; ; ) {
+    for (let cursor: string | undefined; ;) {
       const page = await store.edges(whole, { limit: 1, ...(cursor === undefined ? {} : { cursor }) })
       pages.push(...page.rows)
       cursor = page.next

@@ -249,7 +249,7 @@ describeStores('peer resolution at ingest', (opened) => {
       addresses.map((address) => egress(address, noon, { id })),
     )
     const read: StoredFlow[] = []
-    for (let page = await store.flows(matchAllFlowsFilter, { limit: 2 }); ; ) {
+    for (let page = await store.flows(matchAllFlowsFilter, { limit: 2 }); ;) {
       read.push(...page.rows)
       if (page.next === undefined) break
       page = await store.flows(matchAllFlowsFilter, { limit: 2, cursor: page.next })

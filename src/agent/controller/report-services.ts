@@ -123,7 +123,7 @@ function clusterIpOf({ spec }: ApiObject): string | undefined {
 
 async function listStored(broker: BrokerTarget): Promise<readonly ServiceId[]> {
   const services: ServiceId[] = []
-  for (let cursor = ''; ; ) {
+  for (let cursor = ''; ;) {
     const { status, text } = await send(broker, `/api/v1/services?limit=1000${cursor}`)
     if (status !== 200) throw rejection(status, text)
     const page = JSON.parse(text) as { readonly items: readonly ServiceId[]; readonly next: string | null }

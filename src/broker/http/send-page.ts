@@ -48,7 +48,7 @@ export async function sendPage<Row>(
 }
 
 async function* everyPage<Row>(list: PagedList<Row>, start: string | undefined): AsyncGenerator<readonly Row[]> {
-  for (let cursor = start; ; ) {
+  for (let cursor = start; ;) {
     const page = await list.page({ limit: limitRule.most, ...(cursor !== undefined && { cursor }) })
     yield page.rows
     if (page.next === undefined) return

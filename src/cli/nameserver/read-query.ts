@@ -55,7 +55,7 @@ function isPast(reader: DNS.Packet.Reader, message: Buffer): boolean {
 
 /** A dot inside a label would be mistaken for a separator. No cluster name has one. */
 function hasDotInLabel(message: Buffer, start: number): boolean {
-  for (let at = start; at < message.length; ) {
+  for (let at = start; at < message.length;) {
     const length = message[at] ?? 0
     if (length === 0 || length > 63) return false
     if (message.subarray(at + 1, at + 1 + length).includes(0x2e)) return true

@@ -132,7 +132,7 @@ function decideItems(listing: Listing, chosen: Chosen, assess: Assessor): Decide
   const before = listing.assessment
   const between = closeChosen(before, chosen, assess)
   const leftOut: Decided['leftOut'][number][] = []
-  for (let { routine } = chosen; ; ) {
+  for (let { routine } = chosen; ;) {
     const opening = openingEdits(before, between, { ...chosen, routine })
     const after = assess(writeEdits(between, opening.edits).workspace, before.judged)
     const surprises = findSurprises(before, after, opening)

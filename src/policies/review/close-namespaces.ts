@@ -219,7 +219,7 @@ const choiceSteps: readonly ChoiceStep[] = [decideReplacement, takeGroups, takeP
 
 /** Takes the choices that change the items of the others, one kind at a time, and lists the items again after each. */
 function takeSteps(first: WriteStage, judged: ReadonlySet<string>): Listed {
-  for (let stage = first; ; ) {
+  for (let stage = first; ;) {
     const { given, setting } = stage
     const { closing, before: listed } = listUndecided(given, judged, setting)
     const ids = new Set(choiceVerbs.flatMap((verb) => setting[verb] ?? []))

@@ -175,7 +175,7 @@ type ObjectList = { readonly items: readonly ApiObject[]; readonly resourceVersi
 /** Reads every page. Undefined if the server does not have the resource type. */
 export async function listObjects(client: ClusterReader, collection: Collection): Promise<ObjectList | undefined> {
   const items: ApiObject[] = []
-  for (let token = ''; ; ) {
+  for (let token = ''; ;) {
     const page = await client.get(urlOf(collection, { limit: pageSize, ...(token !== '' && { continue: token }) }))
     if (page === undefined) return undefined
     const { metadata, apiVersion } = page

@@ -91,7 +91,7 @@ async function sendWithRetries(login: ClusterSession, request: ApiRequest, optio
   // Retry only plain GET requests. A write or a watch is out of date after a pause, so its caller builds a new one.
   const tries = request.method === 'GET' && request.stream === undefined ? maxTries : 1
   let isRenewed = false
-  for (let attempt = 1; ; ) {
+  for (let attempt = 1; ;) {
     const authorised = await login.authorise()
     try {
       return await sendOnce(login, request, { ...options, authorised })

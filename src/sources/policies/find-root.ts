@@ -31,7 +31,7 @@ export async function findRoot(directory: string): Promise<string> {
     around = { top, files }
   }
   const links = (await Promise.all(around.files.map(linksOf))).flat().filter(({ base }) => isWithin(around.top, base))
-  for (let last = ''; last !== root; ) {
+  for (let last = ''; last !== root;) {
     last = root
     for (const { from, to, base } of links)
       if (isWithin(root, from) || isWithin(root, to) || isWithin(to, root))

@@ -67,7 +67,7 @@ export async function testPair(client: TestPod, server: TestPod, setting: PairSe
     )
   const deadline = performance.now() + pluginPatienceMs
   // The verdict needs two rounds that both began after the deadline.
-  for (let lateRounds = 0; lateRounds < 2 && !setting.signal.aborted; ) {
+  for (let lateRounds = 0; lateRounds < 2 && !setting.signal.aborted;) {
     if (performance.now() > deadline) lateRounds++
     const results = await runRound(client, { name: server.name, addresses }, setting)
     for (const [at, own] of rounds.entries()) own.push(results[at] ?? 'the test pod gave no result')

@@ -262,7 +262,7 @@ describeKernel('attaching interfaces', () => {
       watchLinks(native, (event) => events.push(event)),
     )
     const told = async (kind: LinkEvent['kind']): Promise<boolean> => {
-      for (const end = Date.now() + 60_000; Date.now() < end; ) {
+      for (const end = Date.now() + 60_000; Date.now() < end;) {
         if (events.some((event) => event.kind === kind && 'link' in event && event.link.name === 'new0')) return true
         await new Promise((resolve) => setTimeout(resolve, 10))
       }

@@ -33,7 +33,7 @@ function start(namespace: string, args: readonly string[]): Peer {
   return {
     say: (line) => void child.stdin.write(`${line}\n`),
     async prints(text, milliseconds = 15_000) {
-      for (const end = Date.now() + milliseconds; Date.now() < end; ) {
+      for (const end = Date.now() + milliseconds; Date.now() < end;) {
         if (printed.includes(text)) return true
         await new Promise((resolve) => setTimeout(resolve, 20))
       }

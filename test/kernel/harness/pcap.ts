@@ -26,7 +26,7 @@ export function parsePcap(bytes: Buffer): Buffer[] {
     throw new Error('not a little-endian pcap file of Ethernet frames')
   }
   const frames: Buffer[] = []
-  for (let at = 24; at + 16 <= bytes.length; ) {
+  for (let at = 24; at + 16 <= bytes.length;) {
     const length = bytes.readUInt32LE(at + 8)
     if (at + 16 + length > bytes.length) break
     frames.push(bytes.subarray(at + 16, at + 16 + length))

@@ -125,7 +125,7 @@ export function startReportSender({ node, stream, post, spool, clock, health, st
   }
 
   async function sendAll(): Promise<void> {
-    for (let failures = 0; spool.length() > 0 && !signal.aborted; ) {
+    for (let failures = 0; spool.length() > 0 && !signal.aborted;) {
       const error = await sendOldest(offset !== undefined && failures === 0).catch(errorMessageOf)
       failures = error === undefined ? 0 : failures + 1
       if (error === undefined || signal.aborted) continue

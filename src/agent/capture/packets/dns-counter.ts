@@ -177,7 +177,7 @@ function questionName(segment: Buffer, start: number): string {
   let end = start
   while (end < segment.length && segment[end] !== 0 && end - start < 255) end += 1 + (segment[end] ?? 0)
   const bytes = Buffer.from(segment.subarray(start, end))
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = bytes[at] ?? 0
     bytes[at] = 0x2e
     at += 1 + length

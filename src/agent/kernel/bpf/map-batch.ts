@@ -20,7 +20,7 @@ export function readBatches(
   let values = Buffer.alloc(size * mapValueSize(map.shape))
   // The kernel's position in the map: a bucket number for hash maps, and a key for tries and arrays.
   const token = Buffer.alloc(Math.max(8, map.shape.keySize))
-  for (let isFirst = true; ; ) {
+  for (let isFirst = true; ;) {
     const result = bpf.call(isTaken ? 'lookupAndDeleteBatch' : 'lookupBatch', 'read rows', (attributes) => {
       if (!isFirst) attributes.pointer(0, token)
       attributes.pointer(8, token)

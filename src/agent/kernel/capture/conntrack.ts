@@ -84,7 +84,7 @@ export function openConntrack(native: Native): Conntrack {
 
   const send = (lookups: Lookups, wanted: ConntrackResult, zone: number): void => {
     const { tuples, results } = lookups
-    for (let next = 0; next < tuples.length; ) {
+    for (let next = 0; next < tuples.length;) {
       const first = next
       let [end, count] = [0, 0]
       for (; count < batchSize && next < tuples.length; next++) {

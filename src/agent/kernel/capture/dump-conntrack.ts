@@ -71,7 +71,7 @@ export function dumpConntrack(native: Native): ConntrackDump {
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   return {
     read(count, take) {
-      for (let seen = 0; seen < count; ) {
+      for (let seen = 0; seen < count;) {
         const length = socket.receive(bytes)
         if (length < 0) throw kernelFailure(-length, step)
         if (length === 0) return true

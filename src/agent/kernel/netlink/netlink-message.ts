@@ -25,7 +25,7 @@ export function netlinkAttribute(type: number, value: Buffer | readonly Buffer[]
 
 /** The offset of the value of an attribute between `start` and `end`, or -1. */
 export function findAttribute(bytes: Buffer, start: number, end: number, type: number): number {
-  for (let at = start; at + 4 <= end; ) {
+  for (let at = start; at + 4 <= end;) {
     const length = read16(bytes, at)
     if (length < 4) break
     if ((read16(bytes, at + 2) & 0x3fff) === type) return at + 4

@@ -148,7 +148,7 @@ function openSocket(native: Native, groups: number): NetlinkSocket {
 function* messagesOf(
   bytes: Buffer,
 ): Generator<{ readonly type: number; readonly flags: number; readonly body: Buffer }> {
-  for (let at = 0; at + 16 <= bytes.length; ) {
+  for (let at = 0; at + 16 <= bytes.length;) {
     const length = bytes.readUInt32LE(at)
     if (length < 16) return
     yield {
@@ -163,7 +163,7 @@ function* messagesOf(
 /** Attribute payloads by type, without the nested and byte order flags. */
 export function parseAttributes(bytes: Buffer): ReadonlyMap<number, Buffer> {
   const attributes = new Map<number, Buffer>()
-  for (let at = 0; at + 4 <= bytes.length; ) {
+  for (let at = 0; at + 4 <= bytes.length;) {
     const length = bytes.readUInt16LE(at)
     if (length < 4) break
     attributes.set(bytes.readUInt16LE(at + 2) & 0x3fff, bytes.subarray(at + 4, at + length))

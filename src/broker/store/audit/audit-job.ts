@@ -27,7 +27,7 @@ export function runAuditJob(
     if (!objects.objects.some(({ semantics }) => semantics !== '')) return done
     let evaluator: Awaited<ReturnType<AuditJobSettings['prepare']>> | undefined
     const chunkRows = settings.chunkRows ?? usualChunkRows
-    for (let last = 0; ; ) {
+    for (let last = 0; ;) {
       const { waiting, end } = await readWaiting(session, { last, chunkRows, dueBefore: dueBefore(now, settings) })
       if (end === undefined) break
       if (waiting.length === 0) {

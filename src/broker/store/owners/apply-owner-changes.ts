@@ -23,7 +23,7 @@ export async function queueOwnerChange(
 /** Updates stored flows after an IP's owner changed. It shares the lock of the late resolution job, which rewrites the same rows. */
 export function applyOwnerChanges(engine: Engine): Promise<JobResult<{ readonly changes: number }>> {
   return runWithJobLock(engine, 'late-resolve', async (session) => {
-    for (let changes = 0; ; ) {
+    for (let changes = 0; ;) {
       const taken = await session.transaction(async (inside) => reviewSome(await withoutTimeout(inside)))
       changes += taken
       if (taken < changesAtOnce) return { changes }
@@ -45,7 +45,7 @@ async function reviewSome(session: Session): Promise<number> {
   ]
   for (const statement of statements) {
     // If several rows get the same key, only one can be merged per round, so repeat until none is left.
-    for (let left = 1; left > 0; ) left = (await session.query<{ left: number }>(statement)).rows[0]?.left ?? 0
+    for (let left = 1; left > 0;) left = (await session.query<{ left: number }>(statement)).rows[0]?.left ?? 0
   }
   return rows.length
 }

@@ -25,7 +25,7 @@ export function aggregateEdges(
   listeners: readonly ActivityListener[] = [],
 ): Promise<JobResult<{ readonly folded: number }>> {
   return runWithJobLock(engine, 'fold-edges', async (session) => {
-    for (let folded = 0; ; ) {
+    for (let folded = 0; ;) {
       const { rows } = await session.query<Waiting>({ text: waitingText })
       if (rows.length === 0) return { folded }
       const ids = arrayLiteral(rows.map(({ batch_id }) => batch_id))

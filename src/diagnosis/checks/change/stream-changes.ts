@@ -18,7 +18,7 @@ export function* streamChanges(old: MatrixStream, next: MatrixStream): Generator
     const changes = [...diffRows(was.filter(isExternal), is.filter(isExternal))]
     const [left, right] = [was.filter((row) => !isExternal(row)), is.filter((row) => !isExternal(row))]
     // Both lists are sorted by destination.
-    for (let i = 0, j = 0; i < left.length || j < right.length; ) {
+    for (let i = 0, j = 0; i < left.length || j < right.length;) {
       const [a, b] = [left[i], right[j]]
       if (a !== undefined && b !== undefined && a.dst.name === b.dst.name) {
         if (a.conn !== b.conn) changes.push({ change: 'changed', src, dst: a.dst.name, before: a.conn, after: b.conn })

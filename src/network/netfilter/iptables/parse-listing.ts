@@ -148,7 +148,7 @@ const matchForms: readonly (readonly [RegExp, string])[] = [
 
 function convertMatches(details: string): { readonly words: readonly string[]; readonly rest: string } {
   const words: string[] = []
-  for (let rest = details; ; ) {
+  for (let rest = details; ;) {
     const [pattern, replacement = ''] = matchForms.find(([form]) => form.test(rest)) ?? []
     const text = pattern?.exec(rest)?.[0]
     if (pattern === undefined || text === undefined) return { words, rest }

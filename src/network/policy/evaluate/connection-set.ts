@@ -35,7 +35,7 @@ function* joinPieces(
   b: PortSegments,
 ): Generator<{ readonly decision: Decision; readonly range: PortRange }> {
   let from = 1
-  for (let [i, j] = [0, 0]; from <= 65535; ) {
+  for (let [i, j] = [0, 0]; from <= 65535;) {
     const to = Math.min(a.ends[i] ?? 65535, b.ends[j] ?? 65535)
     if (to >= from) {
       yield {

@@ -143,7 +143,7 @@ function nextAddress(node: Writable<ClusterNode>, family: Family, placing: Placi
   for (;;) {
     const cursor = placing.cursors.get(key)
     if (cursor === undefined) return undefined
-    for (const last = addressCountOf(cursor.range) - 1; cursor.next < last; ) {
+    for (const last = addressCountOf(cursor.range) - 1; cursor.next < last;) {
       const address = addressAtOffset(cursor.range, cursor.next++)
       if (placing.taken.has(address)) continue
       placing.taken.add(address)

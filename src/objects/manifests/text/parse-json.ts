@@ -25,7 +25,7 @@ function parseSeveral(text: string): readonly JsonText[] | JsonError {
   const texts: JsonText[] = []
   let line = 1
   let counted = 0
-  for (let at = skipLogs(text, 0); at < text.length; ) {
+  for (let at = skipLogs(text, 0); at < text.length;) {
     if (text.startsWith(logsStart, at)) return refuse(text, endlessLog(text))
     const scan = scanJson(text, at)
     if ('reason' in scan) return refuse(text, scan)

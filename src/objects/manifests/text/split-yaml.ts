@@ -8,7 +8,7 @@ export type YamlDocument = { readonly text: string; readonly line: number; reado
 export function splitYaml(text: string): readonly YamlDocument[] {
   const documents: YamlDocument[] = []
   let line = 1
-  for (let start = 0; start < text.length; ) {
+  for (let start = 0; start < text.length;) {
     const end = nextMarker(text, start)
     for (const part of splitAppendedLists(text.slice(start, end))) {
       const skipped = linesBeforeContent(part)

@@ -11,7 +11,7 @@ export function portPrefixes({ from, to }: PortRange): readonly PortPrefix[] {
   if (from === 0 && (to === 0 || to === 65535)) return [everyPortPrefix]
   if (to <= from) return [{ port: from, bits: 16 }]
   const prefixes: PortPrefix[] = []
-  for (let port = from; port <= to; ) {
+  for (let port = from; port <= to;) {
     let size = port === 0 ? 65536 : port & -port
     while (port + size - 1 > to) size /= 2
     prefixes.push({ port, bits: 16 - Math.log2(size) })
