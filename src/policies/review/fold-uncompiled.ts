@@ -18,8 +18,9 @@ export function foldUncompiled<Situation extends AnySituation>(
 ): readonly ListedItem<Situation | FilesConflict>[] {
   const folded = new Set<ListedItem>()
   const widened = conflicts.map((conflict) => {
+    // `policy compile` refuses a rule that a person has changed, while the choice of an item can replace that.
     const uncompiled = conflict.situation.conflicts.flatMap((one) =>
-      one.kind === 'rules-differ' && one.opened.length > 0 ? one.namespace : [],
+      one.kind === 'rules-differ' && one.opened.length > 0 && one.unlisted.length === 0 ? one.namespace : [],
     )
     const lacksRule = (need: Need): boolean =>
       namespacesOf(need).some((name) => uncompiled.includes(name)) && allowedLinesOfNeed({ decisions }, need).length > 0
