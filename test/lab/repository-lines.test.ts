@@ -69,3 +69,21 @@ describe('the directory of a cluster', () => {
     expect(out).toMatch(/Nothing deploys.*kind: Application.*path: clusters\/staging\/portolan-policies\/mail/s)
   })
 })
+
+describe('another overlay that does not render', () => {
+  useRenderTools()
+
+  test('casts no doubt on this one', async () => {
+    const overlay = (more: string): string => `namespace: shop\nresources: [../../base${more}]\n`
+    const directory = writeTree({
+      '.git/HEAD': '',
+      'base/kustomization.yaml': 'resources: [app.yaml]\n',
+      'base/app.yaml': app('web', 'web'),
+      'overlays/prod/kustomization.yaml': overlay(''),
+      'overlays/prod/portolan-access.txt': 'namespace shop\n',
+      'overlays/staging/kustomization.yaml': overlay(', broken.yaml'),
+      'overlays/staging/broken.yaml': 'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nspec: {podSelector: {\n',
+    })
+    expect(await policy('compile', `${directory}/overlays/prod`)).toMatchObject({ code: 0 })
+  })
+})

@@ -72,9 +72,13 @@ export function chooseDeployments(repository: GroupedRepository, scope: Namespac
   const chosen = candidates[scope.candidate ?? 0] ?? candidates[0] ?? []
   // Anything else that has the namespace can be a rival of an overlay that does not render.
   const areRivalsKnown = chosen.every((entry) => whyUnrendered(entry) === undefined)
+  // Only its objects could show that another overlay is a rival, and one that does not render has none.
+  const showsRivalry = (entry: EntryPoint): boolean => holding.includes(entry) && whyUnrendered(entry) === undefined
   const rest = unrefuted.filter(
     (entry) =>
-      !declared.includes(entry) && (holding.includes(entry) ? areRivalsKnown : !otherOverlaysOf(repository).has(entry)),
+      !declared.includes(entry) &&
+      (areRivalsKnown || !holding.includes(entry)) &&
+      (showsRivalry(entry) || !otherOverlaysOf(repository).has(entry)),
   )
   // The namespace of Argo CD's own objects has no deployer. It must not bring in a cluster-wide policy that nothing deploys.
   const isDraft = (entry: EntryPoint): boolean =>
