@@ -24,6 +24,7 @@ import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { contextOfStore, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { hasStoredLines, storeOf } from '#policies/store/workspace'
+import { otherPoliciesOf } from './check-other-policies'
 import { stillWorks } from './check-ways'
 import { hasRelabeledEnd } from './compare-workloads'
 import type { Leak } from './find-leaks'
@@ -113,9 +114,11 @@ function checkDenial(files: CheckedFiles, denial: AccessLine): Settled {
   return { conflicts, doubts: isOfLines ? [] : doubts }
 }
 
-/** Returns a call that works although no rule has the selectors of its denial: with other labels, or through a node. */
+/** Returns a call that works although no rule has the selectors of its denial: with other labels, by another kind of policy, or through a node. */
 function findUnruledCall(files: CheckedFiles, question: ExceptedPattern): ExampleCall | undefined {
-  const reached = hasRelabeledEnd(files, question.pattern) ? files.objects?.reach(question) : undefined
+  const needsEngine =
+    hasRelabeledEnd(files, question.pattern) || otherPoliciesOf(files.workspace, question.pattern).length > 0
+  const reached = needsEngine ? files.objects?.reach(question) : undefined
   if (reached?.kind === 'allowed') return reached.example
   return isPods(question.pattern.server) ? files.objects?.findForwardedCall(question) : undefined
 }

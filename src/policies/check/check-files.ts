@@ -21,6 +21,7 @@ import {
 import { checkGuarantees } from './check-guarantees'
 import { conflictsOfInheritedRules } from './check-inherited-rules'
 import { checkOtherEnds } from './check-other-ends'
+import { doubtsOfOtherPolicies } from './check-other-policies'
 import { checkRenamed } from './check-renamed'
 import { conflictsOfRules } from './check-rules'
 import { conflictsOfStated, translatedLinesOf } from './check-stated'
@@ -101,6 +102,7 @@ function checkDirectory(
     { conflicts: conflictsOfAcceptances(workspace, namespaces) },
     { doubts: doubtsOfLines(files, added) },
     { doubts: denied.flatMap((pattern) => doubtsOfDenied(files, workspace, pattern)) },
+    { doubts: [...added, ...denied].flatMap((pattern) => doubtsOfOtherPolicies(files, pattern)) },
     { notes: added.flatMap((pattern) => absentEndsOf(files, 'allow', pattern)) },
     { notes: added.flatMap((pattern) => sharedLabelsOf(files, pattern)) },
     { notes: denied.flatMap((pattern) => absentEndsOf(files, 'block', pattern)) },
@@ -117,7 +119,10 @@ function checkConnection(
     ({ namespace }): LineNote => ({ kind: 'other-lines', namespace }),
   )
   const absent = absentEndsOf(files, kind === 'allowed' ? 'allow' : 'block', pattern)
-  const common = { notes: [...absent, ...notes, ...conflictsOfWorkloads(files, ends)] }
+  const common = {
+    doubts: doubtsOfOtherPolicies(files, pattern),
+    notes: [...absent, ...notes, ...conflictsOfWorkloads(files, ends)],
+  }
   if (kind === 'allowed') {
     const ofEnds = { conflicts: addedWrongGuarantees(files, former), notes: sharedLabelsOf(files, pattern) }
     return [checkAllowed(files, pattern), checkWaysOfAllowed(files, pattern, address), ofEnds, common]

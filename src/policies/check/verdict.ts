@@ -183,6 +183,8 @@ export type LineDoubt =
       /** The number of other connections of the same line that have this doubt. */
       readonly further?: number
     }
+  /** These policies can outrank the rules of a line, or deny. Only the policy engine evaluates them, and it needs pods. */
+  | { readonly kind: 'unevaluated'; readonly connection: TypedConnection; readonly policies: readonly string[] }
   /** It is a conflict if the pods have labels that no file shows. */
   | { readonly kind: 'possible'; readonly conflict: ConnectionConflict }
 

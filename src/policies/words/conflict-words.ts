@@ -154,6 +154,11 @@ export function wordDoubt(doubt: LineDoubt): readonly string[] {
       'If its pods listen on that port, declare it as a containerPort. Otherwise, take the line back with portolan policy remove.',
     ]
   }
+  if (doubt.kind === 'unevaluated')
+    return [
+      `${joinWithLimit(doubt.policies, 3)} can decide ${doubt.connection.join(' → ')}, whatever the lines say.`,
+      settlingAdvice,
+    ]
   const { conflict } = doubt
   if (conflict.kind === 'still-works')
     return [

@@ -60,6 +60,7 @@ const warningLabels: Partial<Record<LineWarning['kind'], string>> = {
   'policies-deleted': 'Note',
   resolved: 'Resolved',
   unchecked: 'Unchecked',
+  unevaluated: 'Unchecked',
   possible: 'Unchecked',
   unread: 'Unchecked',
   'selector-unchecked': 'Unchecked',
@@ -228,6 +229,7 @@ function wordWarning(
     case 'end-unread':
       return [`This directory has no policy for ${warning.namespace}, so its ${warning.direction} was not checked.`]
     case 'unchecked':
+    case 'unevaluated':
     case 'possible':
       return wordDoubt(warning)
     case 'unread':
