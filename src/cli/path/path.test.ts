@@ -151,6 +151,7 @@ test('--state gives a specific error for a misspelled node name and for a kernel
   const wrong = await path('business/a', 'business/b:8080', '--state', 'NODE-A=samples/path/node-a.nat')
   expect([wrong.code, wrong.err]).toEqual([2, expect.stringContaining('no Node is named "NODE-A"')])
   const kernel = await path('business/a', 'business/b:8080', '--state', 'node-a=samples/path/node-a.conntrack')
+  expect(kernel.code).toBe(2)
   expect(kernel.err).toContain('expected the output of cilium-dbg bpf ct list global and bpf nat list')
 })
 

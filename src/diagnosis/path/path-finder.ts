@@ -56,7 +56,7 @@ export function ciliumPathFinder(context: Context, { state: given = [], devices 
       const foreign = findings.find(({ code }) => code === 'path.state-foreign')
       if (foreign !== undefined)
         throw badRequest(
-          `${foreign.origin?.file} is not the output of cilium-dbg bpf ct list global or bpf nat list; for that of conntrack -L, add --datapath iptables`,
+          `${foreign.origin?.file} cannot be parsed; expected the output of cilium-dbg bpf ct list global and bpf nat list. For that of conntrack -L, add --datapath iptables`,
         )
       const path = findCiliumPath(net, question, state)
       return { ...path, findings: [...findings, ...path.findings] }
