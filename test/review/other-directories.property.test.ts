@@ -20,12 +20,18 @@ import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { loadAll } from 'js-yaml'
 import { afterAll, expect, test } from 'vitest'
+import { undefinedOnError } from '#base/failure'
 import { recordOf } from '#base/json'
 import type { CapturedOutput } from '#cli/capture'
+import { commandOfAction } from '#cli/policy/lines-command'
+import { readKnownObjects } from '#cli/policy/read-known-objects'
+import { settingOfDirectory } from '#cli/policy/run-lines'
+import type { LinesReport } from '#policies/source/lines-report'
 import type { ClusterOutput } from '#query/review/printed-result'
+import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import { fuzzFactor, type Random, randomOf, seedOfRun } from '../random/random'
 import { allows, type Pod, parsePolicies } from '../support/plain-network-policy'
-import { runWords } from '../support/run-words'
+import { quietIo, runWords } from '../support/run-words'
 
 const top = mkdtempSync(join(tmpdir(), 'portolan-other-directories-'))
 afterAll(() => rmSync(top, { recursive: true }))
@@ -145,6 +151,29 @@ async function run(verb: string, call: Call, readsAll: boolean) {
   return { ...result, files: readFiles() }
 }
 
+/** Returns the verdict of a command whose objects are not narrowed to its ends, so that the engine has the policies of all namespaces. */
+async function judgeAmongAll(verb: 'allow' | 'block' | 'remove', call: Call) {
+  const { store, namespaces: found } = await openEntryDirectory(compiled, {})
+  const objects = await readKnownObjects(quietIo, { directory, manifests: undefined }, { from: [manifests] }, false)
+  const [client = '', server = ''] = wordsOf(call)
+  const command = commandOfAction({ kind: verb, connection: [client, server] }, undefined)
+  const workspace = new Map(found.map((name) => [name, store.filesOf(name)]))
+  const result = undefinedOnError(() => command(workspace, { ...settingOfDirectory(directory), objects }))
+  return result && summarize(result.report)
+}
+
+/** Both results are undefined if the command is refused. */
+async function judgeAmongEnds(verb: string, call: Call) {
+  rmSync(directory, { recursive: true, force: true })
+  cpSync(compiled, directory, { recursive: true })
+  const { code, out } = await runWords(['policy', verb, ...wordsOf(call), directory, '--from', manifests, '-o', 'json'])
+  return code === 2 ? undefined : summarize(JSON.parse(out))
+}
+
+function summarize({ status, addedLines, removedLines, conflicts, warnings }: LinesReport) {
+  return { status, addedLines, removedLines, findings: [...conflicts, ...warnings].map(({ kind }) => kind) }
+}
+
 function readFiles(root = directory): Files {
   const files = readdirSync(root, { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.(?:yaml|txt)$/.test(name))
@@ -251,10 +280,11 @@ test('a command on one connection has the files and the verdict of the whole dir
     const calls = await writeDirectory(random)
     // The default denies lack the copy of a stray guarantee.
     const outdated = await listOutdatedFiles(compiled)
-    for (const verb of ['allow', 'block', 'remove', 'allow', 'block']) {
+    for (const verb of ['allow', 'block', 'remove', 'allow', 'block'] as const) {
       const call = (random.chance(0.6) && random.pickFrom(calls)) || randomCall(random)
       const title = `seed ${seed}: ${verb} ${wordsOf(call).join(' ')}`
       const ofReview = await decideInReview(verb, call)
+      expect(await judgeAmongEnds(verb, call), title).toEqual(await judgeAmongAll(verb, call))
       const expanded = await run(verb, call, true)
       const result = await run(verb, call, false)
       expect(result, title).toEqual(expanded)

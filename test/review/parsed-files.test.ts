@@ -16,6 +16,11 @@ describe.for(writes)('policy %s', (words) => {
     expect(await parsesOfOthers(top, 'bare', words)).toEqual({ files: policies, rules: 0, policies: 0, workloads: 0 })
   })
 
+  test('with --from, parses none of their rules either', async () => {
+    const parses = await parsesOfOthers(top, 'bare', [...words, '--from', join(top, 'closed', 'apps')])
+    expect(parses).toMatchObject({ rules: 0, policies: 0 })
+  })
+
   test('beside manifests, parses no rule and no field of a workload', async () => {
     expect(await parsesOfOthers(top, 'mono', words)).toEqual({
       files: policies + workloads,

@@ -47,26 +47,29 @@ export async function readKnownObjects(
       )
     return objects
   }
-  if (namesObjects(flags)) return knownObjectsAmong(io, flags, await readNamed())
-  const select = ends?.length === 2 ? (all: readonly RawObject[]) => objectsOfEnds(all, ends) : undefined
+  const pair = ends?.length === 2 ? ends : undefined
+  if (namesObjects(flags)) return knownObjectsAmong(io, flags, { objects: await readNamed() }, pair)
+  const select = pair && ((all: readonly RawObject[]) => objectsOfEnds(all, pair))
   const own = await readManifests(manifests ?? directory, { ...flags, ...reading, select })
-  if (own === undefined) return knownObjectsAmong(io, flags, isRequired ? await readCluster() : undefined)
-  const { objects, loadAll } = own
-  if (ends === undefined || loadAll === undefined) return knownObjectsAmong(io, flags, objects)
-  warnOfUnread(io, objects)
-  const context = await buildQueryContext(io, flags, { objects })
-  const ofAll = once(() => knownObjectsIn(createContext(loadAll(), context.options)))
-  // A call in a mesh can pass a waypoint in any namespace.
-  return meshOf(context.cluster) === undefined ? knownObjectsOfEnds(ends, knownObjectsIn(context), ofAll) : ofAll()
+  return knownObjectsAmong(io, flags, own ?? { objects: isRequired ? await readCluster() : undefined }, pair)
 }
 
+/** `loadAll` is set if `objects` has only a selection for the ends. */
+type ReadObjects = { readonly objects: LoadedObjects | undefined; readonly loadAll?: OwnObjects['loadAll'] }
+
+/** `ends` are the namespaces of a connection between pods. The policies of the others are then parsed only on demand. */
 export async function knownObjectsAmong(
   io: Io,
   flags: ContextFlags,
-  objects: LoadedObjects | undefined,
+  { objects, loadAll }: ReadObjects,
+  ends?: readonly string[],
 ): Promise<KnownObjects> {
   warnOfUnread(io, objects)
-  return knownObjectsIn(await buildQueryContext(io, flags, { objects }))
+  const context = await buildQueryContext(io, flags, { objects })
+  const ofAll = once(() => knownObjectsIn(loadAll === undefined ? context : createContext(loadAll(), context.options)))
+  // A call in a mesh can pass a waypoint in any namespace.
+  if (ends === undefined || meshOf(context.cluster) !== undefined) return ofAll()
+  return knownObjectsOfEnds(ends, knownObjectsIn(context), ofAll)
 }
 
 /** The workload that a line names can be in such a file. */

@@ -118,6 +118,6 @@ async function readApplied(
   const applied = new Map(policyObjectsOf(manifests, loaded.cluster).map((policy) => [policy.key, policy]))
   return {
     found: handwrittenInCluster(loaded.cluster, [...applied.values()]),
-    objects: await knownObjectsAmong(io, flags, loaded),
+    objects: await knownObjectsAmong(io, flags, { objects: loaded }),
   }
 }
