@@ -18,7 +18,14 @@ import { allows } from '../support/plain-network-policy'
 
 const apps = ['a', 'b', 'c']
 const objects = apps.map((app) => podManifest(app))
-const pods = apps.map((name) => ({ namespace: 'shop', kind: 'Pod', name, labels: { app: name }, port: 80 }))
+/** The plan does not know the last pod. */
+const pods = [...apps, 'stranger'].map((name) => ({
+  namespace: 'shop',
+  kind: 'Pod',
+  name,
+  labels: { app: name },
+  port: 80,
+}))
 const ends = [...pods, '203.0.113.1']
 const connections = ends.flatMap((client) => ends.map((server) => [client, server] as const))
 
@@ -48,8 +55,12 @@ function accessOf(policies: readonly Manifest[]): number {
   )
 }
 
-const plan = (applied: readonly Manifest[], files: readonly Manifest[], trial?: RolloutRequest['trial']): RolloutPlan =>
-  planFor(objects, applied, files, { opened: ['shop'], ...(trial && { trial }) })
+const plan = (
+  applied: readonly Manifest[],
+  files: readonly Manifest[],
+  trial?: RolloutRequest['trial'],
+  known = objects,
+): RolloutPlan => planFor(known, applied, files, { opened: ['shop'], ...(trial && { trial }) })
 
 /** A plugin can enforce any subset of a step's writes. Returns the policies after the last step. */
 function expectGuarantee(
@@ -91,8 +102,9 @@ function expectSafeApply(
   applied: readonly Manifest[],
   files: readonly Manifest[],
   trial?: RolloutRequest['trial'],
+  known = objects,
 ): RolloutPlan | undefined {
-  const rollout = plan(applied, files, trial)
+  const rollout = plan(applied, files, trial, known)
   if (rollout.refusals.length > 0) {
     expect(rollout.refusals.map(({ kind }) => kind)).toEqual(['crossed'])
     expect(isCrossed(applied, files) || hasOtherPorts(rollout)).toBe(true)
@@ -118,6 +130,16 @@ test('every state of every change allows what both versions allow, and denies wh
   const applied = changes.filter((change) => expectSafeApply(change.applied, change.files) !== undefined)
   // The others have a crossed connection.
   expect(applied).toHaveLength(1657)
+}, 0)
+
+test('a plan that knows no pod keeps the guarantee for every pod, also if it is killed', () => {
+  const crossed = changes.filter(({ applied, files }, at) => at % 3 === 0 && isCrossed(applied, files))
+  expect(crossed.length).toBeGreaterThan(200)
+  for (const [at, { applied, files }] of crossed.entries()) {
+    const writes = writesOf(plan(applied, files, undefined, []))
+    for (const state of [applied, afterWrites(applied, writes.slice(0, at % writes.length))])
+      expect(expectSafeApply(state, files, undefined, [])).toBeDefined()
+  }
 }, 0)
 
 test('a sync without a bridge is called safe only if no mix of the two versions cuts a call', () => {

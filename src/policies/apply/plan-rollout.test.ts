@@ -153,6 +153,72 @@ test('a crossed connection is refused, with the namespace that closes it', () =>
   ])
 })
 
+describe('a connection that is crossed only for a future pod', () => {
+  const known = [podManifest('api'), podManifest('guest', { app: 'web' }, 'farm')]
+  const webOfAnyNamespace = { namespaceSelector: {}, podSelector: { matchLabels: { app: 'web' } } }
+  const narrow = networkPolicy('api', { ...admitting('api'), ingress: [{ from: [webOfAnyNamespace] }] })
+  const wide = networkPolicy('api', { ...admitting('api'), ingress: [{ from: [{ namespaceSelector: {} }] }] })
+  const noEgress = networkPolicy('deny', { podSelector: {}, policyTypes: ['Egress'] }, { namespace: 'farm' })
+
+  test('is closed at its client before its server opens', () => {
+    const rollout = planFor(known, [owned(narrow)], [wide, noEgress])
+    expect(rollout.refusals).toEqual([])
+    expect(stepsOf(rollout)).toEqual([
+      ['create copy', 'create open'],
+      ['create deny'],
+      ['delete open'],
+      ['update api'],
+      ['delete copy'],
+    ])
+  })
+
+  test('needs no further step if the client gets the rule too', () => {
+    const toApi = networkPolicy('deny', { ...noEgress.spec, egress: [{}] }, { namespace: 'farm' })
+    expect(planFor(known, [owned(narrow)], [wide, toApi]).steps).toHaveLength(3)
+  })
+
+  test("splits Cilium's policy with two directions, and writes its ingress rules last", () => {
+    const cilium = (ingress: object, egress: object) => ({
+      apiVersion: 'cilium.io/v2',
+      kind: 'CiliumNetworkPolicy',
+      metadata: { name: 'both', namespace: 'shop' },
+      spec: { endpointSelector: {}, ingress: [ingress], egress: [egress] },
+    })
+    const [web, all] = [[{ matchLabels: { app: 'web' } }], [{}]]
+    const old = cilium({ fromEndpoints: web }, { toEndpoints: all })
+    const next = cilium({ fromEndpoints: all }, { toEndpoints: web })
+    const rollout = planFor([podManifest('web')], [owned(old)], [next])
+    expect(rollout.refusals).toEqual([])
+    expect(writesOf(rollout).map(({ verb, policy }) => [verb, policy.manifest.value.spec])).toEqual([
+      ['create', { endpointSelector: {}, ingress: old.spec.ingress }],
+      ['create', { endpointSelector: {}, egress: old.spec.egress }],
+      ['update', { ...next.spec, ingress: [{}] }],
+      ['delete', { endpointSelector: {}, egress: old.spec.egress }],
+      ['update', next.spec],
+      ['delete', { endpointSelector: {}, ingress: old.spec.ingress }],
+    ])
+  })
+
+  test('is refused if each direction closes one', () => {
+    const only = (client: string, server: string) =>
+      networkPolicy('both', {
+        podSelector: {},
+        policyTypes: ['Ingress', 'Egress'],
+        ingress: [{ from: [{ podSelector: { matchLabels: { app: client } } }] }],
+        egress: [{ to: [{ podSelector: { matchLabels: { app: server } } }] }],
+      })
+    expect(planFor([], [owned(only('a', 'b'))], [only('c', 'd')]).refusals).toMatchObject([
+      {
+        kind: 'crossed',
+        connections: [
+          { client: 'a new pod of shop with app=a', server: 'a new pod of shop with app=d' },
+          { client: 'a new pod of shop with app=c', server: 'a new pod of shop with app=b' },
+        ],
+      },
+    ])
+  })
+})
+
 describe('other kinds', () => {
   const tierPolicy = (tier: string, namespace = 'farm') => ({
     apiVersion: 'policy.networking.k8s.io/v1alpha2',

@@ -3,15 +3,24 @@
 import { memoize } from '#base/memoize'
 import { type Context, createContext, withPolicyEngineOf } from '#diagnosis/context/context'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
+import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
+import { directions } from '#policies/access/access'
 import { copiesOf } from '#policies/store/copied-decisions'
 import { awaitedPodsOf } from './awaited-pods'
 import { isOnTrial } from './build-bridge'
 import { type AccessComparison, compareAccess, type PairChange, type PairChanges } from './compare-access'
 import { namedPairsBeyond } from './compare-names'
 import { compareWithFiles, type Differences, type DirectoryPolicies } from './compare-with-files'
+import { findCrossings, type PolicyVersions } from './find-crossings'
 import { type ApplyRefusal, findBridgeRefusals, findRefusals } from './find-refusals'
-import { type PlannedSteps, planSteps, planStepsWithoutBridge, type TrialAction } from './plan-steps'
+import {
+  type PlannedSteps,
+  planSteps,
+  planStepsByDirection,
+  planStepsWithoutBridge,
+  type TrialAction,
+} from './plan-steps'
 import { clusterAfter, type PolicyObject } from './policy-object'
 
 export type RolloutRequest = DirectoryPolicies & {
@@ -34,12 +43,13 @@ export function planRollout(context: Context, applied: readonly PolicyObject[], 
   const { owner, trial, usesBridge, opened } = request
   const differences = compareWithFiles(applied, request)
   const { changes, bridge } = differences
-  const planned = (usesBridge ? planSteps : planStepsWithoutBridge)({ ...differences, context, applied, owner, trial })
+  const stepSetting = { ...differences, context, applied, owner, trial }
+  const usual = (usesBridge ? planSteps : planStepsWithoutBridge)(stepSetting)
 
   const ruleChanges = changes.filter(({ differs }) => differs === 'rules')
   const isKept = (policy: PolicyObject): boolean => trial.kind === 'keep' && isOnTrial(policy)
   const going = [...ruleChanges.flatMap(({ before }) => before ?? []), ...bridge.filter((policy) => !isKept(policy))]
-  const addedToTrial = planned.steps.flatMap(({ writes }) =>
+  const addedToTrial = usual.steps.flatMap(({ writes }) =>
     writes.flatMap(({ verb, policy }) => (verb === 'create' && isKept(policy) ? policy : [])),
   )
   const coming = [...ruleChanges.flatMap(({ after }) => after ?? []), ...addedToTrial]
@@ -63,8 +73,21 @@ export function planRollout(context: Context, applied: readonly PolicyObject[], 
           awaitedPodsOf(cluster, request.workloads),
           denials,
         )
+  // A trial keeps both versions at each end, and a deployer writes in its own order.
+  const canOrder = usesBridge && trial.kind !== 'start' && changes.every(({ deployer }) => deployer === undefined)
+  const { closing, crossed } =
+    canOrder && changed.size > 0 && compared.crossed.length === 0
+      ? orderDirections({
+          cluster,
+          before: applied,
+          after: lasting,
+          seesPodAddresses: indexOf(cluster).semantics.seesAddressOf('pod'),
+        })
+      : { closing: undefined, crossed: compared.crossed }
+  const planned = closing === undefined ? usual : planStepsByDirection(stepSetting, closing)
   const access = {
     ...compared,
+    crossed,
     opens: withPairs(compared.opens, namedPairsBeyond(cluster, coming, applied)),
     closes: withPairs(compared.closes, namedPairsBeyond(cluster, going, lasting)),
   }
@@ -81,6 +104,16 @@ export function planRollout(context: Context, applied: readonly PolicyObject[], 
   }
   const refusals = [...findRefusals(setting), ...(usesBridge ? findBridgeRefusals(setting) : [])]
   return { ...differences, ...planned, access, refusals }
+}
+
+/** Returns the direction that must change first, if any. If each must, it returns the connections that no order keeps closed. */
+function orderDirections(versions: PolicyVersions): Pick<AccessComparison, 'crossed'> & {
+  readonly closing: Direction | undefined
+} {
+  const closing = directions.filter((direction) => !findCrossings(versions, direction).next().done)
+  return closing.length < 2
+    ? { closing: closing[0], crossed: [] }
+    : { closing: undefined, crossed: closing.flatMap((direction) => [...findCrossings(versions, direction)]) }
 }
 
 function withPairs({ count, listed }: PairChanges, further: readonly PairChange[]): PairChanges {

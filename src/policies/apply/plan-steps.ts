@@ -1,13 +1,16 @@
 /** Puts the writes of an apply into steps. In every state, each end allows what both versions allow, and denies what both deny. */
 
 import type { Context } from '#diagnosis/context/context'
+import type { Direction } from '#network/policy/rules/policy-rule'
 import { trialLabel, untilAnnotation } from '#policies/trial/trial-marks'
 import { allowFreePods, copyPolicies, isOnTrial, withDate } from './build-bridge'
 import type { Differences, PlannedChange } from './compare-with-files'
+import { otherDirection } from './find-crossings'
 import { needsCopy, orderChanges } from './order-changes'
 import type { Owner } from './ownership'
 import { allowsEverything, effectOf, type RuleEffect } from './policy-effect'
 import { clusterAfter, type PolicyObject } from './policy-object'
+import { directionsOf, splitDirections, withoutRules } from './split-directions'
 
 export type PolicyWrite = { readonly verb: 'create' | 'update' | 'delete'; readonly policy: PolicyObject }
 
@@ -31,19 +34,12 @@ export type PlannedSteps = {
 }
 
 export function planSteps(setting: StepSetting): PlannedSteps {
-  const { context, applied, changes, bridge, owner, trial } = setting
-  const denying = changes.filter((change) => effectOfChange(change) === 'denies')
-  const allowing = changes.filter((change) => change.differs === 'rules' && effectOfChange(change) !== 'denies')
-  const marking = changes.filter(({ differs }) => differs !== 'rules')
-  const earlier = trial.kind === 'keep' ? bridge.filter((policy) => !isOnTrial(policy)) : bridge
+  const { context, applied, trial } = setting
+  const { denying, allowing, marking, earlier, deniesCopied } = sortChanges(setting)
   const order =
     trial.kind === 'start' || earlier.length > 0 ? undefined : orderChanges(context.cluster, applied, allowing)
 
   const parts = bridgeParts(setting, order === undefined ? allowing : [])
-  const deniesCopied = copyPolicies(
-    denying.flatMap(({ before }) => before ?? []),
-    owner,
-  )
   const isNew = newPolicyFilter(applied)
   const first = [...deniesCopied, ...parts.copies, ...parts.opensAhead].filter(isNew)
   const later = parts.opensBehind.filter(isNew)
@@ -56,6 +52,70 @@ export function planSteps(setting: StepSetting): PlannedSteps {
     ...(trial.kind === 'start' ? [] : cleanupSteps([...earlier, ...first, ...later.filter((one) => !isOnTrial(one))])),
   ]
   return { steps: steps.filter(({ writes }) => writes.length > 0), inexactNamespaces: parts.inexactNamespaces }
+}
+
+/**
+ * Takes the `closing` direction to its new state, while the bridge keeps the other as it is.
+ * A connection that the new version denies only in that direction is thus closed there before its other end opens.
+ */
+export function planStepsByDirection(setting: StepSetting, closing: Direction): PlannedSteps {
+  const { applied, owner, trial } = setting
+  const { denying, allowing, marking, earlier, deniesCopied } = sortChanges(setting)
+  const parts = bridgeParts(setting, allowing)
+  const replaced = [
+    ...allowing.flatMap(({ before }) => before ?? []),
+    ...earlier.filter((policy) => directionsOf(policy).length > 1),
+  ]
+  const isNew = newPolicyFilter(applied)
+  const copies = copyPolicies(replaced.flatMap(splitDirections), owner)
+  const first = [...deniesCopied, ...copies, ...parts.opensAhead].filter(isNew)
+  const later = parts.opensBehind.filter(isNew)
+  const going = [...earlier, ...first, ...later.filter((one) => !isOnTrial(one))]
+
+  const isClosing = (policy: PolicyObject | undefined): boolean =>
+    policy !== undefined && directionsOf(policy).includes(closing)
+  const halves = allowing.map((change): Readonly<Partial<Record<'closing' | 'opening', PlannedChange>>> => {
+    const { before, after } = change
+    if (!isClosing(before) && !isClosing(after)) return { opening: change }
+    const between = after && withoutRules(after, otherDirection(closing))
+    if (between === after) return { closing: change }
+    return { closing: { ...change, after: between }, opening: { ...change, before: between } }
+  })
+  const stepsOf = (half: 'closing' | 'opening', further: readonly PlannedChange[]): readonly Step[] => {
+    const isOwn = (policy: PolicyObject): boolean => isClosing(policy) === (half === 'closing')
+    const changes = [...further, ...halves.flatMap((one) => one[half] ?? [])]
+    return [
+      { purpose: 'files', writes: [...creations(later.filter(isOwn), trial), ...writesOf(changes)] },
+      ...cleanupSteps(going.filter(isOwn)),
+    ]
+  }
+  const steps: Step[] = [
+    { purpose: 'bridge', writes: creations(first, trial) },
+    { purpose: 'files', writes: writesOf(denying) },
+    ...stepsOf('closing', []),
+    ...stepsOf('opening', marking),
+  ]
+  return { steps: steps.filter(({ writes }) => writes.length > 0), inexactNamespaces: parts.inexactNamespaces }
+}
+
+type SortedChanges = Readonly<Record<'denying' | 'allowing' | 'marking', readonly PlannedChange[]>> & {
+  /** The policies of an earlier bridge that this run deletes, unless it starts a trial. */
+  readonly earlier: readonly PolicyObject[]
+  readonly deniesCopied: readonly PolicyObject[]
+}
+
+function sortChanges({ changes, bridge, owner, trial }: StepSetting): SortedChanges {
+  const denying = changes.filter((change) => effectOfChange(change) === 'denies')
+  return {
+    denying,
+    allowing: changes.filter((change) => change.differs === 'rules' && effectOfChange(change) !== 'denies'),
+    marking: changes.filter(({ differs }) => differs !== 'rules'),
+    earlier: trial.kind === 'keep' ? bridge.filter((policy) => !isOnTrial(policy)) : bridge,
+    deniesCopied: copyPolicies(
+      denying.flatMap(({ before }) => before ?? []),
+      owner,
+    ),
+  }
 }
 
 /** Writes the files in their order, and promises nothing about the states between. */

@@ -4,6 +4,7 @@ import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { CiliumPolicy, CiliumSpec } from '#objects/model/cilium-policy'
 import type { Cluster } from '#objects/model/cluster'
+import type { Labels } from '#objects/model/meta'
 import type { NetworkPolicy } from '#objects/model/network-policy'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import type { TierPolicy } from '#objects/model/tier-policy'
@@ -37,11 +38,16 @@ export function effectOf(object: PolicyObject): RuleEffect {
 }
 
 /** It leaves out what no selector of a NetworkPolicy can express. The evaluation of the bridge finds those pods. */
-export const isolationsOf = memoize(({ parsed }: PolicyObject): readonly IsolatedPods[] =>
-  parsed?.map === 'networkPolicies' || parsed?.map === 'namePolicies' || parsed?.map === 'ciliumPolicies'
-    ? isolationsOfPolicy(parsed.policy as EditablePolicy)
-    : [],
-)
+export const isolationsOf = memoize((object: PolicyObject): readonly IsolatedPods[] => {
+  const policy = editablePolicyOf(object)
+  return policy === undefined ? [] : isolationsOfPolicy(policy)
+})
+
+export function editablePolicyOf({ parsed }: PolicyObject): EditablePolicy | undefined {
+  return parsed?.map === 'networkPolicies' || parsed?.map === 'namePolicies' || parsed?.map === 'ciliumPolicies'
+    ? (parsed.policy as EditablePolicy)
+    : undefined
+}
 
 export function isolationsOfPolicy(policy: EditablePolicy): readonly IsolatedPods[] {
   const { namespace } = policy.meta
@@ -65,12 +71,16 @@ export function isolatedIn(
   namespace: string,
   direction: Direction,
 ): readonly LabelSelector[] {
-  const labels = { ...cluster.namespaces.get(namespace)?.meta.labels, [namespaceNameLabel]: namespace }
+  const labels = labelsOfNamespace(cluster, namespace)
   return policies
     .filter((policy) => policy.namespace === namespace || policy.namespace === '')
     .flatMap((policy) => isolationsOf(policy))
     .filter((isolation) => isolation.direction === direction && matchesSelector(isolation.pods.namespaces, labels))
     .map(({ pods }) => pods.pods)
+}
+
+export function labelsOfNamespace(cluster: Cluster, namespace: string): Labels {
+  return { ...cluster.namespaces.get(namespace)?.meta.labels, [namespaceNameLabel]: namespace }
 }
 
 /** The namespaces in which these policies can isolate pods. */

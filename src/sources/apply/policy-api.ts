@@ -19,6 +19,8 @@ export type PolicyApi = {
 
 export function openPolicyApi(client: ClusterClient): PolicyApi {
   const discovered = new Map<string, Promise<RawRecord | undefined>>()
+  // A plan can write a policy twice, and knows only the version before its first write.
+  const writtenVersions = new Map<string, unknown>()
 
   async function pluralOf({ manifest: { apiVersion, kind } }: PolicyObject): Promise<string> {
     const isValid = /^[a-z\d.-]+\/[a-z\d]+$/.test(apiVersion) && !apiVersion.startsWith('.')
@@ -42,16 +44,20 @@ export function openPolicyApi(client: ClusterClient): PolicyApi {
     resourceOf: async (policy) => `${await pluralOf(policy)}.${policy.manifest.apiVersion.split('/')[0]}`,
     async send({ verb, policy }, { isDryRun } = { isDryRun: false }) {
       const { value } = policy.manifest
+      const metadata = recordOf(value.metadata)
+      const resourceVersion = writtenVersions.get(policy.key) ?? metadata.resourceVersion
       const collection = await collectionOf(policy)
       const path = `${collection}/${segmentOf(policy.name)}`
       // Without strict validation, the server would drop a mistyped field, and the rule would then admit more.
       const query = `?fieldManager=kubectl-portolan&fieldValidation=Strict${isDryRun ? '&dryRun=All' : ''}`
-      if (verb === 'create') await client.create(collection + query, value)
-      else if (verb === 'update') await client.update(path + query, value)
-      else {
-        const { resourceVersion } = recordOf(value.metadata)
-        await client.removeWith(path, { preconditions: { resourceVersion }, dryRun: isDryRun ? ['All'] : [] })
+      if (verb === 'delete') {
+        const preconditions = { resourceVersion: metadata.resourceVersion }
+        return client.removeWith(path, { preconditions, dryRun: isDryRun ? ['All'] : [] })
       }
+      const written = await (verb === 'create'
+        ? client.create(collection + query, value)
+        : client.update(path + query, { ...value, metadata: { ...metadata, resourceVersion } }))
+      if (!isDryRun) writtenVersions.set(policy.key, recordOf(written.metadata).resourceVersion)
     },
     async listBeside(policy) {
       const { apiVersion, kind, origin } = policy.manifest

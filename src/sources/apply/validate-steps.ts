@@ -20,7 +20,11 @@ export async function validateSteps(
   const writes = steps.flatMap((step) => step.writes)
   const created = writes.filter(({ verb }) => verb === 'create')
   const createdKeys = new Set(created.map(({ policy }) => policy.key))
-  const tried = writes.filter(({ verb, policy }) => verb === 'create' || !createdKeys.has(policy.key))
+  // No dry run can update or delete a policy that an earlier step creates.
+  const tried = writes.flatMap((write): readonly PolicyWrite[] => {
+    if (!createdKeys.has(write.policy.key)) return [write]
+    return write.verb === 'delete' ? [] : [{ ...write, verb: 'create' }]
+  })
   for (let start = 0; start < tried.length; start += parallelRequests) {
     const results = await Promise.all(tried.slice(start, start + parallelRequests).map((write) => tryWrite(api, write)))
     if (results.flat().length > 0) return results.flat()
