@@ -296,7 +296,6 @@ test('the trial of a workload with a Linkerd proxy opens the tunnel port', async
 })
 
 test.each([
-  ['sidecar', '7ca41ef6', '15012'],
   ['sidecar', '5ba773e8', '15012'],
   ['ambient', 'dcda555e', '169.254.7.127'],
 ] as const)('in a mesh of kind %s, the id %s of release 0.9.0 still allows its connection', async (kind, id, peer) => {

@@ -98,20 +98,17 @@ test('a workload that has never run is told what will fail, and how to learn its
   expect(command).toMatch(/^portolan policy trial shop\/deployment\/wiki --from \S+wiki\.yaml \| kubectl apply -f -$/)
 })
 
-test.each([[['d4a09fc5']], [['c0823012', '1503b0ed', '73bc68b4', '085a63f8']]])(
-  'the wide rules of 0.7.0 are one item, which %j removes whole',
-  async (ids) => {
-    const { review, text } = open('outages/left-open')
-    expect((await review()).titles.filter((title) => title.startsWith('open'))).toEqual([
-      'open shop/wiki is left open on every port',
-    ])
-    const { titles } = await review(...ids.flatMap((id) => ['--remove', id]))
-    expect([text().includes('65535'), titles]).toEqual([
-      false,
-      expect.arrayContaining(['denied shop/wiki → shop/cache:6379']),
-    ])
-  },
-)
+test('the wide rules of 0.7.0 are one item, which removes them whole', async () => {
+  const { review, text } = open('outages/left-open')
+  expect((await review()).titles.filter((title) => title.startsWith('open'))).toEqual([
+    'open shop/wiki is left open on every port',
+  ])
+  const { titles } = await review('--remove', 'd4a09fc5')
+  expect([text().includes('65535'), titles]).toEqual([
+    false,
+    expect.arrayContaining(['denied shop/wiki → shop/cache:6379']),
+  ])
+})
 
 test('a connection depends on a trial that carries it today, even if the files would deny it during the trial too', () => {
   const review = onTrial('applied', { namespaces: ['pay'] })

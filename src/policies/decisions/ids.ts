@@ -13,7 +13,6 @@ import {
   namedEnd,
   namespacesOf,
   ownersOf,
-  portTitle,
   type Widening,
   workloadEnd,
 } from '#policies/needs/need'
@@ -27,7 +26,8 @@ export function idOfNeed(need: Need, kind: ItemKind = 'denied', change = ''): st
 }
 
 /**
- * Every id that names a connection. Before 0.8.0, it had one in the namespace of each end, and one for each member of a group.
+ * Every id under which a decision about a connection can be stored. Each member of a series has one, until the record shows the series.
+ * Releases before 0.8.0 stored one in the namespace of each end. A conversion keeps such an id, because it can lack the flows that map it.
  * `others` are further namespaces, for a need whose own are unknown.
  */
 export function idsOfNeed(
@@ -58,19 +58,18 @@ function idsIn(namespaces: readonly string[], need: Need, kind: ItemKind, change
   return namespaces.flatMap((namespace) => keys.map((key) => itemId(kind, namespace, key + change)))
 }
 
-/** Returns the need of a mesh proxy as releases up to 0.9.0 had it, with the key of its group. They named its peer differently. */
-export function formerProxyNeeds(need: Need): readonly (NeedEnds & { readonly groupKey: string })[] {
+/** Returns the need of a mesh proxy as releases up to 0.9.0 stored it. They named its peer differently. */
+export function formerProxyNeeds(need: Need): readonly NeedEnds[] {
   const { source, target, port, bundle } = need
   if (ambientProbeAddresses.includes(source.key)) {
     const nodes = { ...namedEnd(theNodes, 'moving'), title: `the node-local address ${source.key}` }
-    return [{ ...need, source: nodes, groupKey: `from ${nodes.key}${portTitle(need)}` }]
+    return [{ ...need, source: nodes }]
   }
   if (port !== istiodPort || !bundle?.isStandard || target.owner === undefined) return []
-  const istiod = namedEnd(`app=istiod in ${target.owner.namespace}`, 'guess')
-  return [{ ...need, target: istiod, groupKey: `declared ${istiod.key}${portTitle(need)}` }]
+  return [{ ...need, target: namedEnd(`app=istiod in ${target.owner.namespace}`, 'guess') }]
 }
 
-export function mergedKeysOf(need: Need): readonly string[] {
+function mergedKeysOf(need: Need): readonly string[] {
   const [source, target] = [mergedEnd(need.source), mergedEnd(need.target)]
   return source || target ? [keyOfNeed({ ...need, source: source ?? need.source, target: target ?? need.target })] : []
 }

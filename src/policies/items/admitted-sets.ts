@@ -64,8 +64,8 @@ function namespaceOfItem({ judged, namespaces }: Assessed, denial: Denial): stri
  * An acceptance holds for the rules that the user has seen, so that it hides no later opening of the set.
  * Releases up to 0.12.0 stored it without a digest, under the ids of the recorded connections.
  */
-function isSetAccepted({ acceptances }: Decisions, { id, formerIds = [], accepts = [] }: Item): boolean {
-  const digests = [id, ...formerIds].flatMap((one) => acceptances.get(one) ?? []).map(({ digest }) => digest)
+function isSetAccepted({ acceptances }: Decisions, { id, aliases = [], accepts = [] }: Item): boolean {
+  const digests = [id, ...aliases].flatMap((one) => acceptances.get(one) ?? []).map(({ digest }) => digest)
   return digests.includes(undefined) || accepts.every(({ digest }) => digests.includes(digest))
 }
 
@@ -105,7 +105,7 @@ function admittedSetItem(view: Assessed, denial: Denial, example: Example): Item
   const item: Item<ConnectionAdmitted> = {
     // A released review gave the item the id of its first recorded connection.
     id: first === undefined ? id : idOfNeed(first, 'open'),
-    formerIds: [id, ...connections.flatMap((need) => idsOfNeed(need, 'open'))],
+    aliases: [id, ...connections.flatMap((need) => idsOfNeed(need, 'open'))],
     kind: 'open',
     section: 'open',
     title: shownTitleOf(denial),

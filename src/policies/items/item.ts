@@ -20,8 +20,8 @@ export type Item<Situation extends AnySituation = AnySituation> = DecisionScope 
   readonly offerId?: string | undefined
   /** Set if its rule is wider than its one connection. This id allows only what was recorded. */
   readonly connectionId?: string | undefined
-  /** The ids that earlier releases gave it. */
-  readonly formerIds?: readonly string[]
+  /** Further ids that name it, such as that of a member of a series, or the one that a broker prints. */
+  readonly aliases?: readonly string[]
   /** Decides whether it blocks READY. */
   readonly kind: ItemKind
   readonly section: ReviewSection
@@ -105,8 +105,8 @@ export type Acceptance = Pick<Decision, 'id' | 'subject' | 'period' | 'digest'> 
 export type ListedItem<Situation extends AnySituation = AnySituation> = Item<Situation> & { readonly namespace: string }
 
 /** The ids of a further choice, which must have none of those of its item. */
-export function withOnlyId(id: string): Required<Pick<Item, 'id' | 'formerIds' | 'offerId' | 'connectionId'>> {
-  return { id, formerIds: [], offerId: undefined, connectionId: undefined }
+export function withOnlyId(id: string): Required<Pick<Item, 'id' | 'aliases' | 'offerId' | 'connectionId'>> {
+  return { id, aliases: [], offerId: undefined, connectionId: undefined }
 }
 
 /** The item itself, and each of its choices that has another id. */

@@ -35,7 +35,7 @@ export function joinedFields(members: JoinedItems): Omit<ListedItem, 'situation'
   return {
     id: members.length === 1 ? members[0].id : itemId(kind, '', ids.join()),
     offerId: offerIdOf(members),
-    formerIds: members.length === 1 ? (members[0].formerIds ?? []) : [],
+    aliases: members.length === 1 ? (members[0].aliases ?? []) : [],
     kind,
     section,
     namespace,

@@ -161,8 +161,8 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
 }
 
 function itemsOfNamespace(view: Assessed, closed: readonly Direction[]): readonly Item<Situation>[] {
-  const isUndecided = ({ id, formerIds = [] }: Item): boolean =>
-    ![id, ...formerIds].some((one) => view.decisions.byId.has(one))
+  const isUndecided = ({ id, aliases = [] }: Item): boolean =>
+    ![id, ...aliases].some((one) => view.decisions.byId.has(one))
   const byAwaited = groupBy(needsWith(view, 'denied'), (need) => awaitedWorkload(view, need))
   const workloads = [...unseenOf(view)]
     .filter(([owner, why]) => byAwaited.has(owner) || !didNotRun(view, owner, why) || !wasReviewedBefore(view, owner))

@@ -1,4 +1,4 @@
-/** Finds the item of an id: a listed one, a part of one, one of an earlier release, or one that was allowed. */
+/** Finds the item of an id: a listed one, a part of one, one of another command, or one that was allowed. */
 
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
@@ -85,9 +85,9 @@ export function only(closed: ClosedDirections, namespace: string): ClosedDirecti
   return new Map([[namespace, closed.get(namespace) ?? []]])
 }
 
-/** Returns the item with this id, or else the one that had it in an earlier release. */
+/** An item's own id outranks the alias of another. */
 function withId<Found extends Item>(items: readonly Found[], id: string): Found | undefined {
-  return items.find((item) => hasId(item, id)) ?? items.find(({ formerIds }) => formerIds?.includes(id))
+  return items.find((item) => hasId(item, id)) ?? items.find(({ aliases }) => aliases?.includes(id))
 }
 
 /**
@@ -110,7 +110,7 @@ function isAllowedConnection(assessment: ClusterAssessment, id: string): boolean
   return need !== undefined && assessment.standingOf(need) === 'allowed'
 }
 
-/** Finds an item that only another command lists: a baseline, one of `-n`, or one of an earlier release. */
+/** Finds an item that only another command lists: a baseline, one of `-n`, or one for the members of a group. */
 function findUnlistedItem(listing: Listing, id: string): ListedItem | undefined {
   const isCluster = listing.assessment.judged.size > 1
   return (
@@ -254,7 +254,7 @@ function findJoinedItem(listing: Listing, id: string, find: typeof findOpenItem)
   return members[0] && { ...members[0], id, members, connections: members.flatMap(({ connections }) => connections) }
 }
 
-/** The ids of the members, by the id of their item for one peer. Release 0.9.0 had one for each port. */
+/** The ids of the members, by the id of their item for one peer, or for one of its ports. */
 const joinedIds = memoize(({ all }: ClusterNeeds): ReadonlyMap<string, readonly string[]> => {
   const needs = [...all.values()].filter(({ groupCall, obsolete }) => groupCall !== undefined && obsolete === undefined)
   const idOf = (need: Need): string =>

@@ -8,7 +8,7 @@ import { classifyAddress } from '#flows/address'
 import { isPing } from '#policies/access/access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { denialsAround, isInDeletedSet, wasRemoved } from '#policies/decisions/decided-needs'
-import { formerProxyNeeds, idOfInternetOffer } from '#policies/decisions/ids'
+import { idOfInternetOffer } from '#policies/decisions/ids'
 import { isInDeniedNamespace } from '#policies/decisions/stored-ends'
 import { theInternet } from '#policies/needs/address-ranges'
 import { mostlyFails } from '#policies/needs/count-use'
@@ -19,7 +19,6 @@ import {
   isDeclared,
   isGuessed,
   type Need,
-  namespacesOf,
   needTitle,
   portTitle,
   type Widening,
@@ -118,25 +117,23 @@ function itemOfGroup(assessed: Assessed, group: Grouped): Item<ConnectionDenied>
 }
 
 /**
- * Returns the present and the former ids of a denied item.
+ * Returns the ids of a denied item.
  * The key of a group stays the same while its members or its range change, so its choices get the id of their offer.
  */
 function idsOf(
   assessed: Assessed,
   { key, home, needs, widening, crowd, isStandard }: Grouped,
   takenBy: Item['takenBy'],
-): Pick<Item, 'id' | 'formerIds' | 'offerId' | 'connectionId'> {
+): Pick<Item, 'id' | 'offerId' | 'connectionId'> {
   const [first] = needs
   const id = itemId('denied', home ?? assessed.namespace, key)
-  const keys = [key, ...(key === first.key ? [] : formerProxyNeeds(first).map(({ groupKey }) => groupKey))]
-  const formerIds = namespacesOf(first).flatMap((namespace) => keys.map((one) => itemId('denied', namespace, one)))
   // The rule for the nodes becomes one for their subnet when they start to change.
   const isOneConnection = key === first.key && first.source.key !== theNodes && first.target.key !== theNodes
   const keySaysAll = widening ? widening.peer?.kind === 'world' || widening.portSource === 'kernel' : isOneConnection
-  if (keySaysAll || crowd !== undefined || isStandard || takenBy === 'usual') return { id, formerIds }
+  if (keySaysAll || crowd !== undefined || isStandard || takenBy === 'usual') return { id }
   const offerId = idOfOffer(assessed, id, { connections: needs, widening })
   const isWiderThanConnection = key === first.key && first.uses.some(({ isPredicted }) => isPredicted)
-  return isWiderThanConnection ? { id: offerId, connectionId: id } : { id, formerIds, offerId }
+  return isWiderThanConnection ? { id: offerId, connectionId: id } : { id, offerId }
 }
 
 /**

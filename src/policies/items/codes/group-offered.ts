@@ -152,7 +152,7 @@ export function withGroupRepair<Given extends ListedItem>(assessment: ClusterAss
   const id = itemId('denied', '', `${all.map(idOfGroup)} repair ${item.id}`)
   const groups = all.filter((group) => !isStated(group))
   // A broker knows no decisions, so it prints this id for a stated group too.
-  if (groups.length === 0) return { ...item, formerIds: [...(item.formerIds ?? []), id] }
+  if (groups.length === 0) return { ...item, aliases: [...(item.aliases ?? []), id] }
   const stating = statingChoice(assessment, groups, true)
   const wasDeclined = groups.some((group) => assessment.decisions.byId.has(idOfGroup(group)))
   const isSuggested =

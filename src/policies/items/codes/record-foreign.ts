@@ -50,7 +50,7 @@ export function foreignRecordItems(
   return [
     {
       id,
-      formerIds: ids,
+      aliases: ids,
       namespace,
       namespaces,
       kind: 'unseen',

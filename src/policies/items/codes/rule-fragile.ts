@@ -72,7 +72,7 @@ export function fragileItems(assessed: Assessed): readonly Item<RuleFragile>[] {
     return [
       {
         id: idOfNeed(need, 'fragile'),
-        formerIds: idsOfNeed(need, 'fragile'),
+        aliases: idsOfNeed(need, 'fragile'),
         kind: 'fragile',
         section: 'fragile',
         title: needTitle(need),
@@ -127,7 +127,7 @@ function rangeItem(
   return {
     ...same[0],
     id: itemId('fragile', '', `ports ${key}`),
-    formerIds: same.flatMap(({ formerIds = [] }) => formerIds),
+    aliases: same.flatMap(({ aliases = [] }) => aliases),
     title: `${name.client} → ${name.server}${name.ports}`,
     connections: same.flatMap(({ connections }) => connections),
     parts: distinct(same.flatMap(({ parts }) => parts)),

@@ -12,7 +12,7 @@ import { distinct, keyOfPart, pathOfRule } from '../rule-parts'
 
 export type WorkloadLeftOpen = { readonly kind: 'workload-left-open' }
 
-/** Replaces the items of single rules among `others`, and keeps their ids. */
+/** Replaces the items of single rules among `others`. */
 export function withLeftOpenItems<Situation extends AnySituation>(
   assessed: NamespaceFiles & Pick<Assessed, 'decisions' | 'policies'>,
   others: readonly Item<Situation>[],
@@ -29,11 +29,10 @@ export function withLeftOpenItems<Situation extends AnySituation>(
   const items = [...groupBy(found, ({ owner }) => owner)].map(([owner, own]): Item<WorkloadLeftOpen> => {
     const parts = distinct(own.map(({ part }) => part))
     const isAmong = (part: RulePart): boolean => parts.some((one) => keyOfPart(part).startsWith(keyOfPart(one)))
-    const former = others.filter((item) => !item.isDecidedByNeed && item.parts.length > 0 && item.parts.every(isAmong))
-    for (const item of former) replaced.add(item)
+    const ofRules = others.filter((item) => !item.isDecidedByNeed && item.parts.length > 0 && item.parts.every(isAmong))
+    for (const item of ofRules) replaced.add(item)
     return {
       id: itemId('open', assessed.namespace, `left open ${owner}`),
-      formerIds: former.map(({ id }) => id),
       kind: 'open',
       section: 'open',
       title: `${assessed.namespace}/${owner} is left open on every port`,
