@@ -1,5 +1,5 @@
 /** `policy review` and `--base` with neither flows nor a broker. */
-import { readdirSync, rmSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { deployment } from '../support/cluster-sketch'
 import { statedCluster } from '../support/stated-cluster'
@@ -101,6 +101,24 @@ test('the JSON of applied policies keeps the items that need a record, with the 
 })
 
 describe('a change', () => {
+  test('that cuts DNS for a workload without calls prints an id that the plain review takes for that workload', async () => {
+    const { write, run } = statedCluster({ workloads: [], calls: [] })
+    const recording = 'test/recordings/0.12.0/policies'
+    for (const file of readdirSync(recording)) {
+      const text = readFileSync(`${recording}/${file}`, 'utf8')
+      write(`base/${file}`, text)
+      write(`head/${file}`, file.includes('default-deny-egress') ? text.replace(/\n {2}egress:.*/s, '\n') : text)
+    }
+    const review = (...words: string[]) =>
+      run('policy', 'review', './head', '--from', 'samples/review/cluster.yaml', ...words)
+    const listCuts = async () =>
+      JSON.parse((await review('--base', './base', '-o', 'json')).out).items.filter(({ kind }) => kind === 'denied')
+    const cuts = await listCuts()
+    expect(cuts).toMatchObject([{ title: 'shop/db → cluster DNS:53/UDP and TCP' }])
+    await review('--allow', cuts[0].id)
+    expect(await listCuts()).toEqual([])
+  })
+
   test.each([
     ['changes nothing', closed, closed, 0, 'READY      No traffic was checked.'],
     ['opens one connection', closed, closed + dbAdmits('web'), 0, 'Access gained'],

@@ -36,6 +36,8 @@ export type Listing = {
   readonly assessment: ClusterAssessment
   readonly closed: ClosedDirections
   readonly items: readonly ListedItem[]
+  /** Set if only what needs no traffic was judged. */
+  readonly isUnrecorded?: true
   /** The review that the user read, if the patterns and baselines of the same command have changed the items since. */
   readonly shown?: Shown | undefined
 }
@@ -110,12 +112,13 @@ function isAllowedConnection(assessment: ClusterAssessment, id: string): boolean
   return need !== undefined && assessment.standingOf(need) === 'allowed'
 }
 
-/** Finds an item that only another command lists: a baseline, one of `-n`, or one for the members of a group. */
+/** Finds an item that only another command lists: a baseline, one of `-n` or of `--base`, or one for the members of a group. */
 function findUnlistedItem(listing: Listing, id: string): ListedItem | undefined {
   const isCluster = listing.assessment.judged.size > 1
   return (
     withId(everyBaseline(listing), id) ??
     (isCluster ? findInViews(listing, (view) => withId(itemsAlone(listing)(view), id)) : undefined) ??
+    (listing.isUnrecorded ? findInViews(listing, (view) => withId(deniedOffersOf(view), id)) : undefined) ??
     findJoinedItem(listing, id, findOpenItem)
   )
 }
@@ -141,6 +144,9 @@ const furtherOffersOf = memoize(({ items }: Listing): readonly ListedItem[] =>
 
 const deniedNeedsOf = memoize((view: Assessed) => needsWith(view, 'denied'))
 const admittedItemsOf = memoize(admittedItems)
+
+/** Without a record, a review lists only the declared calls, and `--base` also the other needs that its change cuts. */
+const deniedOffersOf = memoize((view: Assessed) => deniedItems(view, deniedNeedsOf(view)).flatMap(offersOf))
 
 const uncertainNeedsOf = memoize((view: Assessed) =>
   view.needs.filter((need) => isUncertainAddress(view, need) && !isDeniedByUser(view, need)),

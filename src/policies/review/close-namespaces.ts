@@ -83,8 +83,6 @@ export type Outcome = Omit<Listing, 'items'> &
     readonly edited: Edited
     /** Set if some of the files have an earlier format. */
     readonly upgrade?: Upgrade
-    /** Set if only what needs no traffic was judged. */
-    readonly isUnrecorded?: true
     /** The ids of the items that `listsUnjudged` has added. They do not affect the status. */
     readonly unjudged?: ReadonlySet<string>
     /** Set if the decisions concerned only blocked connections. */
