@@ -60,9 +60,7 @@ export function shopOf(
 export function rewritten(files: Files, change: Pick<LinesChange, 'before' | 'after'> & Partial<LinesChange>): Files {
   const { workspace, target } = shopOf([], files)
   const whole = { closes: [], parts: [], ...change }
-  return editPolicies(workspace, ['shop'], (_folder, edits) => rewriteNamespace(target, whole, edits)).workspace.get(
-    'shop',
-  ).files
+  return editPolicies(workspace, ['shop'], (_folder, edits) => rewriteNamespace(target, whole, edits)).get('shop').files
 }
 
 /** Returns the policies that close shop with these lines. */

@@ -7,6 +7,7 @@ import type { Choices } from '#policies/plans/choose-items'
 import { reasonsOf } from '#policies/plans/choose-items'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisions } from '#policies/reconcile/edit-workspace'
+import { editedSince } from '#policies/reconcile/edited-since'
 import { printDecision } from '#policies/store/decisions-text'
 import type { Difference } from './compare-sides'
 
@@ -25,5 +26,5 @@ export function acceptItems({ head }: Difference, items: readonly ListedItem[], 
       line: printDecision({ ...accepted, verb: 'accept', reason: reasons.get(id) }),
     }))
   })
-  return editDecisions(head.workspace, lines)
+  return editedSince(head.workspace, editDecisions(head.workspace, lines))
 }

@@ -106,7 +106,7 @@ function withoutImported(workspace: Workspace, planned: readonly PlannedNamespac
     for (const { parsed, place } of byNamespace.get(folder.namespace) ?? [])
       if (!deletePolicy(folder, refOf(parsed.meta), edits))
         throw badRequest(`no file was changed, because ${keyOfPolicy(parsed)} cannot be deleted from ${place}`)
-  }).workspace
+  })
 }
 
 /** The compiler takes a denied connection out of a line, so that policy stays. It throws for any other difference. */

@@ -14,9 +14,8 @@ import { openItems } from '#policies/items/codes/rule-open'
 import type { ListedItem } from '#policies/items/item'
 import { replacesRules } from '#policies/items/join-open-rules'
 import { listItems } from '#policies/items/list-items'
-import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
+import { namespacesEditedSince } from '#policies/reconcile/edited-since'
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import type { Workspace } from '#policies/store/workspace'
 import type { LineEdit } from '#policies/write/line-edit'
@@ -39,7 +38,8 @@ import { writeDenials } from './write-decisions'
 import { writeEdits } from './write-edits'
 
 /** `taken` are the items that `all` or `usual` allowed, and `leftOut` says why they could not allow others. */
-export type Decided = Edited & {
+export type Decided = {
+  readonly workspace: Workspace
   readonly taken: readonly ListedItem[]
   /** The items of `--allow` that the files allowed already. */
   readonly settled: readonly ListedItem[]
@@ -52,38 +52,32 @@ export function applyDecisions(before: Listing, choices: Choices, assess: Assess
   const rewritten = choices.allow?.filter((id) => isRewrite(assessment, id)) ?? []
   const chosen = decideItems(before, withoutImplied(assessment, chooseItems(before, choices), choices), assess)
   const isReplacing = before.items.some((item) => replacesRules(item) && choices.remove?.includes(item.id))
-  const restored = isReplacing ? withUsualRestored(before, chosen, assess) : chosen
-  const decided = withDenialsCompiled(
-    assessment,
-    withGroupsOfNewNotes(assessment, restored, assess),
-    choices.deny ?? [],
-    assess,
-  )
-  if (rewritten.length === 0) return decided
+  const decided = isReplacing ? withUsualRestored(before, chosen, assess) : chosen
+  const grouped = withGroupsOfNewNotes(assessment, decided.workspace, assess)
+  const workspace = withDenialsCompiled(assessment, grouped, choices.deny ?? [], assess)
+  if (rewritten.length === 0) return { ...decided, workspace }
   // This comes last, because it moves the peers that other items point to.
-  const { workspace } = rewriteExcepts(assess(decided.workspace, assessment.judged), rewritten, assess)
-  return { ...decided, ...editedSince(assessment.workspace, workspace) }
+  return { ...decided, workspace: rewriteExcepts(assess(workspace, assessment.judged), rewritten, assess) }
 }
 
-function withGroupsOfNewNotes(given: ClusterAssessment, decided: Decided, assess: Assessor): Decided {
-  if (given.decisions.groups.length === 0) return decided
-  const assessment = assess(decided.workspace, given.judged)
+function withGroupsOfNewNotes(given: ClusterAssessment, workspace: Workspace, assess: Assessor): Workspace {
+  if (given.decisions.groups.length === 0) return workspace
+  const assessment = assess(workspace, given.judged)
   const permits = permitsForGroupsOfNotes(assessment, ({ id }) => linesWithId(given.decisions, id).length === 0)
-  if (permits.length === 0) return decided
-  const { workspace } = followAcceptances(assessment, writeEdits(assessment, allowEdits(permits)), assess)
-  return { ...decided, ...editedSince(given.workspace, workspace) }
+  if (permits.length === 0) return workspace
+  return followAcceptances(assessment, writeEdits(assessment, allowEdits(permits)), assess)
 }
 
 /** A merge can add a denial without its effect on the rules of other lines. To deny it again compiles it. */
 function withDenialsCompiled(
   given: ClusterAssessment,
-  decided: Decided,
+  workspace: Workspace,
   ids: readonly string[],
   assess: Assessor,
-): Decided {
+): Workspace {
   const stored = ids.flatMap((id) => linesWithId(given.decisions, id)).filter(({ verb }) => verb === 'deny')
-  if (stored.length === 0) return decided
-  const assessment = assess(decided.workspace, given.judged)
+  if (stored.length === 0) return workspace
+  const assessment = assess(workspace, given.judged)
   const namespaces = stored.flatMap(namespacesOfLine).filter((name) => isHeld(assessment, name))
   const edits = [...new Set(namespaces)].flatMap((namespace): readonly LineEdit[] => {
     const view = viewOf(assessment, namespace)
@@ -94,8 +88,7 @@ function withDenialsCompiled(
       line.verb === 'deny' && ids.includes(line.id) ? { kind: 'add', namespace, line } : [],
     )
   })
-  const edited = writeEdits(assessment, edits)
-  return { ...decided, ...editedSince(given.workspace, followAcceptances(assessment, edited, assess).workspace) }
+  return followAcceptances(assessment, writeEdits(assessment, edits), assess)
 }
 
 /** Allows the usual connections that worked before the command, and have lost their rule. Any other becomes an item. */
@@ -109,7 +102,7 @@ function withUsualRestored(before: Listing, decided: Decided, assess: Assessor):
   })
   const restored = decideItems(after, { ...usual, routine }, assess)
   return {
-    ...editedSince(before.assessment.workspace, restored.workspace),
+    workspace: restored.workspace,
     taken: [...decided.taken, ...restored.taken],
     settled: decided.settled,
     leftOut: [...decided.leftOut, ...restored.leftOut],
@@ -134,17 +127,12 @@ function decideItems(listing: Listing, chosen: Chosen, assess: Assessor): Decide
   const leftOut: Decided['leftOut'][number][] = []
   for (let { routine } = chosen; ;) {
     const opening = openingEdits(before, between, { ...chosen, routine })
-    const after = assess(writeEdits(between, opening.edits).workspace, before.judged)
+    const after = assess(writeEdits(between, opening.edits), before.judged)
     const surprises = findSurprises(before, after, opening)
     const [first] = surprises
     if (first === undefined) {
       const workspace = storeDecisions(listing, after, opening.effective, assess)
-      return {
-        ...editedSince(before.workspace, workspace),
-        taken: routine,
-        settled: opening.effective.settled,
-        leftOut,
-      }
+      return { workspace, taken: routine, settled: opening.effective.settled, leftOut }
     }
     const effects = new Map(
       surprises.toReversed().flatMap((one) => one.items.map((item) => [item, printInOneLine(one)] as const)),
@@ -169,7 +157,6 @@ function refusalOf({ effect, remedies = [], remediesWithoutFlags = remedies }: S
 function closeChosen(before: ClusterAssessment, chosen: Chosen, assess: Assessor): ClusterAssessment {
   const { deny, remove, lines } = chosen
   if (deny.length + remove.length + lines.length === 0) return before
-  const assessed = ({ workspace }: Edited): ClusterAssessment => assess(workspace, before.judged)
   const edits = [
     ...deny.flatMap((item) => closingEdits(before, item, true)),
     ...remove.flatMap((item) => closingEdits(before, item, false)),
@@ -177,29 +164,22 @@ function closeChosen(before: ClusterAssessment, chosen: Chosen, assess: Assessor
   ]
   const denials = [...chosenDenials(before, chosen), ...lines.flatMap((line) => decisionsOfLineChoice(before, line))]
   const written = writeDenials(before, denials, edits)
-  const reduced = assessed(
-    withoutWaits(
-      assessed(written),
-      lines.flatMap((line) => waitsOfLineChoice(before, line)),
-    ),
-  )
-  const renewed = renewAcceptances(before, reduced, written.paths.keys())
-  return renewed.paths.size === 0 ? reduced : assessed(renewed)
+  const answered = lines.flatMap((line) => waitsOfLineChoice(before, line))
+  const reduced = assess(withoutWaits(assess(written, before.judged), answered), before.judged)
+  const renewed = renewAcceptances(before, reduced, namespacesEditedSince(before.workspace, written))
+  return renewed === reduced.workspace ? reduced : assess(renewed, before.judged)
 }
 
 /** Stores the decisions that write no rule. */
 function storeDecisions(before: Listing, after: ClusterAssessment, chosen: Chosen, assess: Assessor): Workspace {
-  const { paths } = editedSince(before.assessment.workspace, after.workspace)
-  const ended = removeDecisions(after.workspace, withdrawnAcceptances(before.assessment, after, paths.keys()))
-  const { workspace } = editDecisions(ended.workspace, decisionLines(before, after, chosen))
-  return completePatterns(before.assessment, chosen, { workspace, paths }, assess)
-}
-
-/** An allowed pattern has no rule of its own where a handwritten one admits it. It gets one when a decision deletes that. */
-function completePatterns(before: ClusterAssessment, chosen: Chosen, edited: Edited, assess: Assessor): Workspace {
+  const { assessment } = before
+  const edited = namespacesEditedSince(assessment.workspace, after.workspace)
+  const ended = removeDecisions(after.workspace, withdrawnAcceptances(assessment, after, edited))
+  const workspace = editDecisions(ended, decisionLines(before, after, chosen))
+  // An allowed pattern has no rule of its own where a handwritten one admits it. It gets one when a decision deletes that.
   const hasDeleted = [...chosen.deny, ...chosen.remove].some(({ kind, parts }) => kind === 'denied' && parts.length > 0)
-  if (!hasDeleted || patternsWith(before, 'allow').length === 0) return edited.workspace
-  return writeStoredPatterns(assess(edited.workspace, before.judged), [...edited.paths.keys()], assess)
+  if (!hasDeleted || patternsWith(assessment, 'allow').length === 0) return workspace
+  return writeStoredPatterns(assess(workspace, assessment.judged), edited, assess)
 }
 
 /** The message of a note cannot have a line break. */
@@ -208,14 +188,11 @@ function printInOneLine({ effect, remedies }: Surprise): string {
 }
 
 /** Writes the rules of items that follow from another decision, and that no review lists. */
-export function allowItems(assessment: ClusterAssessment, allow: readonly ChosenItem[], assess: Assessor): Edited {
+export function allowItems(assessment: ClusterAssessment, allow: readonly ChosenItem[], assess: Assessor): Workspace {
   const closed = new Map([...assessment.judged].map((name) => [name, directions]))
   const items = [...closed.keys()].flatMap((namespace) =>
     openItems(viewOf(assessment, namespace), directions).map((item) => ({ ...item, namespace })),
   )
-  return decideItems(
-    { assessment, closed, items },
-    { allow, deny: [], remove: [], routine: [], settled: [], lines: [] },
-    assess,
-  )
+  const chosen = { allow, deny: [], remove: [], routine: [], settled: [], lines: [] }
+  return decideItems({ assessment, closed, items }, chosen, assess).workspace
 }

@@ -22,13 +22,12 @@ import { alone } from '#policies/items/group-needs'
 import type { Item, ListedItem } from '#policies/items/item'
 import { hasId, offersOf } from '#policies/items/item'
 import type { Need, Widening } from '#policies/needs/need'
-import type { Edited } from '#policies/reconcile/edit-workspace'
 import { removeDecisions } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { Permit } from '#policies/store/permits'
 import { keyOfPermit, namespaceOfPermit } from '#policies/store/permits'
+import type { Workspace } from '#policies/store/workspace'
 import type { LineEdit } from '#policies/write/line-edit'
 import { allowEdits } from '#policies/write/line-edit'
 import type { ChoiceSetting, TakenChoices } from './choice-step'
@@ -56,8 +55,8 @@ export function takeGroups(
   const { assess, shown } = setting
   const { judged } = listing.assessment
   const written = decideGroups(assess(given.workspace, judged), groups, assess)
-  const lines = updateGroupLines({ ...listing, items: [] }, assess(written.workspace, judged), {}, [])
-  const after = assess(lines.workspace, judged)
+  const lines = updateGroupLines({ ...listing, items: [] }, assess(written, judged), {}, [])
+  const after = assess(lines, judged)
   // The needs are built anew for other groups, and the remaining ids are those of the items that the user saw.
   const items = shown.listing.items.map((item) => withNeedsOf(after, item))
   const listed = items.flatMap(offersOf)
@@ -67,10 +66,7 @@ export function takeGroups(
     .map(({ id }) => id)
   const ids = new Set([...shown.ids, ...repaired].filter((id) => listed.some((item) => hasId(item, id))))
   const allow = [...(groups.others.allow ?? []), ...repaired]
-  return {
-    workspace: lines.workspace,
-    rest: { ...groups.others, allow, shown: { ids, listing: { ...shown.listing, items } } },
-  }
+  return { workspace: lines, rest: { ...groups.others, allow, shown: { ids, listing: { ...shown.listing, items } } } }
 }
 
 function withNeedsOf<Given extends Item>(assessment: ClusterAssessment, item: Given): Given {
@@ -84,10 +80,10 @@ function withNeedsOf<Given extends Item>(assessment: ClusterAssessment, item: Gi
   }
 }
 
-function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: Assessor): Edited {
+function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: Assessor): Workspace {
   const { stated, removed } = chosen
   const lines = editGroupLines(given, chosen)
-  const grouped = assess(lines.workspace, given.judged)
+  const grouped = assess(lines, given.judged)
   const left = grouped.decisions.groups.find(({ id }) => removed.some((one) => one.id === id))
   if (left !== undefined)
     throw badRequest(
@@ -97,22 +93,21 @@ function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: As
   const ofStated = stated.flatMap((set) => allNeedsOfGroup(grouped, set))
   const ofRemoved = removed.flatMap((set) => allNeedsOfGroup(given, set))
   const noted = noteGroups(grouped, chosen, ofStated, idsForbiddenToGroup(given, ofRemoved))
-  const between = assess(noted.workspace, given.judged)
+  const between = assess(noted, given.judged)
   const ofRecord = permitsForNextMembers(between, stated)
   const ofNotes = permitsForGroupsOfNotes(between, ({ id }) => !ofRecord.some(({ facts }) => facts.id === id))
   const completed = writeEdits(
     between,
     allowEdits([...ofRecord, ...ofNotes.filter(({ facts }) => namesGroupOf(stated)(facts))]),
   )
-  const written = followAcceptances(grouped, editedSince(grouped.workspace, completed.workspace), assess)
-  const after = assess(written.workspace, given.judged)
+  const written = followAcceptances(grouped, completed, assess)
+  const after = assess(written, given.judged)
   rejectBrokenGuarantees(grouped, after)
   const removedKeys = new Set(ofRemoved.map(({ key }) => key))
-  const cleared = removeDecisions(
-    written.workspace,
+  return removeDecisions(
+    written,
     endedWideAcceptances(after, ({ key }) => removedKeys.has(key)),
   )
-  return editedSince(given.workspace, cleared.workspace)
 }
 
 function namesGroupOf(sets: readonly LabeledPods[]): (facts: LineFacts) => boolean {
@@ -129,7 +124,7 @@ function noteGroups(
   { stated, removed }: ChosenGroups,
   needs: readonly Need[],
   narrowed: ReadonlySet<string>,
-): Edited {
+): Workspace {
   const rescope = scopesOf(assessment, needs)
   const chosen = [...stated, ...removed].map(endOfLabeledPods)
   // A group that was only typed into the decisions, or deleted there, has an item of its own.

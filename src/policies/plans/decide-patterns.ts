@@ -19,7 +19,7 @@ import { type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { isExactPattern, opensNamespace, type Pattern, podEndsOf } from '#policies/patterns/pattern'
 import { isNarrower } from '#policies/patterns/pattern-scope'
 import { problemOfServer } from '#policies/reach/check-names'
-import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
+import type { DecisionLine } from '#policies/reconcile/edit-workspace'
 import { editDecisions } from '#policies/reconcile/edit-workspace'
 import type { Judging } from '#policies/standing/judging'
 import { printQuestion } from '#policies/store/decisions-text'
@@ -56,32 +56,24 @@ export function decidePatterns(
   if (allow.length + deny.length + remove.length + unenforce.length === 0) return undefined
   let { workspace } = given
   const current = (): ClusterAssessment => assess(workspace, judged)
-  const take = (edited: Edited): void => {
-    workspace = edited.workspace
-  }
-  for (const pattern of unenforce) take(deleteDenyPolicies(current(), pattern))
+  for (const pattern of unenforce) workspace = deleteDenyPolicies(current(), pattern)
   for (const stated of remove)
-    take((stated.places.length > 0 ? withdrawPattern : removePatternAccess)(current(), stated, assess))
+    workspace = (stated.places.length > 0 ? withdrawPattern : removePatternAccess)(current(), stated, assess)
   const added = [...deny, ...except, ...allow].filter(({ places }) => places.length === 0)
   const implied = impliedExceptions(current(), { allow, deny })
-  take(
-    writeStatements(
-      current(),
-      workspace,
-      [...added, ...implied].flatMap((stated) => statementsOfPattern(current(), stated)),
-    ),
-  )
+  const statements = [...added, ...implied].flatMap((stated) => statementsOfPattern(current(), stated))
+  workspace = writeStatements(current(), workspace, statements)
   // The rules of an exception work only once the deny policies leave it out.
-  for (const guarantee of enforce) take(writeDenyPolicies(current(), guarantee))
-  for (const guarantee of withChangedExceptions(given, current())) take(writeDenyPolicies(current(), guarantee))
+  for (const guarantee of enforce) workspace = writeDenyPolicies(current(), guarantee)
+  for (const guarantee of withChangedExceptions(given, current())) workspace = writeDenyPolicies(current(), guarantee)
   const before = current()
   for (const stated of allow) {
     const old = current()
     const written = writePattern(old, stated, assess)
     if (written.problem !== undefined)
       throw refuseFlag(`--allow '${stated.text}'`, `no file was changed, because its rules would ${written.problem}`)
-    take(written)
-    if (added.includes(stated)) take(editDecisions(workspace, questionLines(old, stated.pattern)))
+    workspace = written.workspace
+    if (added.includes(stated)) workspace = editDecisions(workspace, questionLines(old, stated.pattern))
   }
   // In the files of an earlier release, a removed pattern can have had the only rule for a narrower one.
   const affected = [...new Set(remove.flatMap(({ pattern }) => namespacesOfPattern(given, pattern)))]
@@ -137,8 +129,7 @@ export function writeStoredPatterns(
     const { pattern } = stated
     if (whyUnwritable(given, pattern) !== undefined || podEndsOf(pattern).some((end) => isMissing(given, end))) continue
     if (problemOfServer(given.inventory, pattern) !== undefined) continue
-    workspace =
-      writePatternWhileClosing(assess(workspace, given.judged), stated, namespaces, assess)?.workspace ?? workspace
+    workspace = writePatternWhileClosing(assess(workspace, given.judged), stated, namespaces, assess) ?? workspace
   }
   return workspace
 }

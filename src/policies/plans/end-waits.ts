@@ -7,13 +7,12 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { heldNamespacesOf, viewOf } from '#policies/assessment/namespace-view'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { isWaitOfRange } from '#policies/decisions/waits'
-import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editDecisionFiles } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
 import type { Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { removeWaitLines } from '#policies/store/decisions-text'
 import { parseConnection } from '#policies/store/parse-subject'
+import type { Workspace } from '#policies/store/workspace'
 import { hasStoredLines } from '#policies/store/workspace'
 import type { LineEdit } from '#policies/write/line-edit'
 import { factsOfLines, fieldEdits, subtractEdits } from '#policies/write/line-edit'
@@ -21,9 +20,9 @@ import { currentLinesOf } from './stored-lines'
 import { writeEdits } from './write-edits'
 
 /** Ends these waits, and the others for their connections. A line that still allows one of them then does so for good. */
-export function withoutWaits(assessment: ClusterAssessment, answered: readonly Wait[]): Edited {
+export function withoutWaits(assessment: ClusterAssessment, answered: readonly Wait[]): Workspace {
   const { workspace, decisions } = assessment
-  if (answered.length === 0) return { workspace, paths: new Map() }
+  if (answered.length === 0) return workspace
   const connections = answered.map(titleOfDecision)
   const answeredIds = new Set(answered.map(({ id }) => id))
   // The answer for a range is not one for a connection inside it that was asked about alone.
@@ -61,6 +60,5 @@ export function withoutWaits(assessment: ClusterAssessment, answered: readonly W
   })
   const changed = writeEdits(assessment, edits)
   const homes = [...workspace.keys()].map((namespace) => ({ namespace }))
-  const removed = editDecisionFiles(changed.workspace, homes, (text) => text && removeWaitLines(text, connections))
-  return editedSince(workspace, removed.workspace)
+  return editDecisionFiles(changed, homes, (text) => text && removeWaitLines(text, connections))
 }

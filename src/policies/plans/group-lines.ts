@@ -8,9 +8,8 @@ import { allNeedsOfGroup, viewOfNeed } from '#policies/items/group-access'
 import type { ListedItem } from '#policies/items/item'
 import { statedGroupsOf } from '#policies/needs/group-calls'
 import { isPrediction, needTitle } from '#policies/needs/need'
-import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
+import type { DecisionId } from '#policies/reconcile/edit-workspace'
 import { editDecisionFiles, editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import { includesPods, isStated } from '#policies/record/pod-groups'
 import { anyNamespace } from '#policies/record/required-labels'
@@ -19,6 +18,7 @@ import { titleOfDecision } from '#policies/store/decisions'
 import { printDecision, printQuestion, removeQuestionLines } from '#policies/store/decisions-text'
 import { idOfGroup } from '#policies/store/item-id'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
+import type { Workspace } from '#policies/store/workspace'
 import type { ChosenGroups } from './choose-groups'
 import type { Choices } from './choose-items'
 import type { Listing } from './find-item'
@@ -29,7 +29,7 @@ import { writeStatements } from './write-decisions'
  * Stores the stated groups, and deletes the removed ones.
  * A new group replaces the narrower ones, and an earlier answer to its offer.
  */
-export function editGroupLines(given: ClusterAssessment, { stated, removed }: ChosenGroups): Edited {
+export function editGroupLines(given: ClusterAssessment, { stated, removed }: ChosenGroups): Workspace {
   const { decisions, workspace, judged } = given
   const added = stated.filter((set) => !decisions.groups.some(({ id }) => id === idOfGroup(set)))
   const narrower = (given.inventory.groups ?? []).filter((group) => added.some((set) => includesPods(set, group)))
@@ -39,16 +39,15 @@ export function editGroupLines(given: ClusterAssessment, { stated, removed }: Ch
     ...removed.flatMap((set) => inEveryFile(given, idOfGroup(set))),
     ...memberRulesOf(given, removed),
   ])
-  const stored = writeStatements(
+  return writeStatements(
     given,
-    cleared.workspace,
+    cleared,
     added.map((set) => ({
       namespace: workspace.has(set.namespace) ? set.namespace : ([...judged, ...workspace.keys()][0] ?? ''),
       isAtRoot: set.namespace === anyNamespace,
       group: { ...set, id: idOfGroup(set) },
     })),
   )
-  return editedSince(workspace, stored.workspace)
 }
 
 /** Returns the lines that keep a rule with one member of these groups. They end with the group, also without the call's flows. */
@@ -81,21 +80,15 @@ export function updateGroupLines(
   after: ClusterAssessment,
   { allow = [] }: Choices,
   taken: readonly ListedItem[],
-): Edited {
+): Workspace {
   const offers = shown.items.filter(({ situation, kind }) => situation.kind === 'group-offered' && kind === 'denied')
   const usual = allow.includes('all') ? [] : taken.flatMap(({ connections }) => connections)
   const unasked = new Set(usual.flatMap(({ groupCall }) => Object.values(groupCall?.groups ?? {})).map(idOfGroup))
   const declined = offers.filter(({ id }) => after.decisions.byId.has(id))
-  const answered = editDecisionFiles(
-    after.workspace,
-    declined,
-    (text, own) =>
-      text &&
-      removeQuestionLines(
-        text,
-        own.map(({ id }) => id),
-      ),
-  )
+  const answered = editDecisionFiles(after.workspace, declined, (text, own) => {
+    const ids = own.map(({ id }) => id)
+    return text && removeQuestionLines(text, ids)
+  })
   const questions = offers
     .filter((item) => unasked.has(item.id) && !declined.includes(item) && !item.groups?.some(isStated))
     .map(({ namespace, id, title }) => ({ namespace, line: printQuestion(id, title) }))
@@ -113,6 +106,5 @@ export function updateGroupLines(
         subject: subjectOfMemberRule(needTitle(need)),
       }),
     }))
-  const added = editDecisions(answered.workspace, [...questions, ...ofMembers])
-  return editedSince(after.workspace, added.workspace)
+  return editDecisions(answered, [...questions, ...ofMembers])
 }

@@ -13,7 +13,7 @@ export function limitToDirection(given: Workspace, namespaces: Iterable<string>,
   return [...namespaces].reduce((workspace, namespace) => {
     const [input, line] = [workspace.get(namespace), compiledNamespaceOf(workspace, namespace)?.line]
     if (input === undefined || line === undefined)
-      return editDecisions(workspace, [{ namespace, line: `direction ${namespace} ${direction}` }]).workspace
+      return editDecisions(workspace, [{ namespace, line: `direction ${namespace} ${direction}` }])
     const chosen = [...rememberedDirections(namespace, input), direction]
     const states = directions
       .filter((one) => line[one] === 'pending' || line[one] === 'open')

@@ -8,11 +8,11 @@ import { waitOf } from '#policies/decisions/waits'
 import { idOfWideAcceptance, undecidedItems } from '#policies/items/codes/connection-undecided'
 import type { ListedItem } from '#policies/items/item'
 import { homeOf, isRecorded, type Need, namespacesOf, needTitle } from '#policies/needs/need'
-import type { DecisionId, DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
+import type { DecisionId, DecisionLine } from '#policies/reconcile/edit-workspace'
 import { editDecisionFiles, editDecisions } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
 import { noDecisions } from '#policies/store/decisions'
 import { printDecision, printQuestion, removeDecisionLines, removeQuestionLines } from '#policies/store/decisions-text'
+import type { Workspace } from '#policies/store/workspace'
 import type { Choices } from './choose-items'
 import { findAllowedItem, findDecidedItem, type Listing } from './find-item'
 
@@ -25,7 +25,7 @@ export function updateQuestions(
   after: ClusterAssessment,
   choices: Choices,
   taken: readonly ListedItem[],
-): Edited {
+): Workspace {
   const named = (choices.allow ?? []).flatMap((id) =>
     id === 'usual' || id === 'all' ? [] : (findDecidedItem(before, id) ?? findAllowedItem(before, id) ?? []),
   )
@@ -42,16 +42,8 @@ export function updateQuestions(
   })
   const removed = editDecisionFiles(after.workspace, ended, (text, own) => {
     const withdrawn = own.flatMap(({ need }) => (isAdmitted(need) ? [] : idOfWideAcceptance(need)))
-    return (
-      text &&
-      removeDecisionLines(
-        removeQuestionLines(
-          text,
-          own.map(({ need }) => idOfNeed(need)),
-        ),
-        withdrawn,
-      )
-    )
+    const settled = own.map(({ need }) => idOfNeed(need))
+    return text && removeDecisionLines(removeQuestionLines(text, settled), withdrawn)
   })
   const suspicious = before.items.filter(mayBeOfIntruder).flatMap(({ connections }) => connections)
   // Whoever admits the public has decided about each visitor.
@@ -59,14 +51,13 @@ export function updateQuestions(
     .filter((need) => need.source.kind !== 'public' && isOpen(need))
     .flatMap((need) => questionLines(after, need))
   const waited = [...wanted].filter((need) => waitOf(before.assessment, need))
-  const added = editDecisions(removed.workspace, [
+  return editDecisions(removed, [
     ...questions,
     ...acceptanceLines(
       after,
       [...suspicious, ...waited].filter((need) => wanted.has(need)),
     ),
   ])
-  return editedSince(after.workspace, added.workspace)
 }
 
 /**

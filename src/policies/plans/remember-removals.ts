@@ -12,7 +12,7 @@ import { isPrediction, namespacesOf, needTitle } from '#policies/needs/need'
 import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isExactPattern, printPattern } from '#policies/patterns/pattern'
-import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
+import type { DecisionLine } from '#policies/reconcile/edit-workspace'
 import { editDecisions } from '#policies/reconcile/edit-workspace'
 import { printRemoval } from '#policies/store/decisions-text'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
@@ -27,7 +27,7 @@ export function rememberRemovals(
   after: ClusterAssessment,
   workspace: Workspace,
   choices: Choices,
-): Edited {
+): Workspace {
   const { remove = [] } = choices
   const reasons = reasonsOf(choices)
   const removed = remove.map((word) => ({ word, pattern: patternOfWord(given, word) }))

@@ -28,8 +28,9 @@ import { rulesServing } from '#policies/reach/find-cuts'
 import { findExample } from '#policies/reach/find-example'
 import { membersUnderAnyName } from '#policies/reach/other-names'
 import { populationOf } from '#policies/reach/population'
-import type { Edited } from '#policies/reconcile/edit-workspace'
+import { namespacesEditedSince } from '#policies/reconcile/edited-since'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
+import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles } from '#policies/store/workspace'
 import { findIndirectChange } from './access-difference'
 import { followAcceptances } from './follow-acceptances'
@@ -56,7 +57,7 @@ export function removePatternAccess(
   before: ClusterAssessment,
   { pattern, text }: StatedPattern,
   assess: Assessor,
-): Edited {
+): Workspace {
   const flag = `--remove '${text}'`
   if (findExample(populationOf(before), { pattern, exceptions: [] }).kind === 'none') {
     const hint = didYouMean(
@@ -83,8 +84,8 @@ export function removePatternAccess(
   })
   const narrowed = writeEdits(before, edits)
   const edited = followAcceptances(before, narrowed, assess)
-  const after = assess(edited.workspace, before.judged)
-  const indirect = findIndirectChange(before, after, edited.paths.keys())
+  const after = assess(edited, before.judged)
+  const indirect = findIndirectChange(before, after, namespacesEditedSince(before.workspace, edited))
   if (!indirect) rejectWiderPattern(flag, before, after, pattern)
   const problem = indirect ? `deleting its rules would ${indirect}` : problemOfRemoval(before, after, pattern)
   if (problem !== undefined) throw refuseFlag(flag, `no file was changed, because ${problem}`)

@@ -66,13 +66,10 @@ export function decideReplacement(
     subject: `${printOwner(successor)} replaces ${printOwner(former)}`,
     reason: setting.reasons?.get(id),
   }
-  if (deny.includes(id))
-    return {
-      ...editDecisions(given.workspace, [
-        { namespace, line: printDecision({ ...answer, verb: 'deny', isDecline: true }) },
-      ]),
-      rest,
-    }
+  if (deny.includes(id)) {
+    const line = printDecision({ ...answer, verb: 'deny', isDecline: true })
+    return { workspace: editDecisions(given.workspace, [{ namespace, line }]), rest }
+  }
   const { judged } = assessment
   const before = assess(given.workspace, judged)
   const { patterns } = decisionsNaming(before.decisions, former)
@@ -85,31 +82,28 @@ export function decideReplacement(
   const isUnseen = unseenOf(viewOf(before, namespace)).has(successor)
   const acceptances = [answer, ...(isUnseen ? [{ id: unseenIdOf(successor), subject: printOwner(successor) }] : [])]
   const accepted = editDecisions(
-    removed.workspace,
+    removed,
     acceptances.map((one) => ({ namespace, line: printDecision({ ...one, verb: 'accept' }) })),
   )
   const statements = patterns.flatMap((one) => statementsOfPattern(before, renamePattern(before, replacement, one)))
-  const stored = assess(writeStatements(before, accepted.workspace, statements).workspace, judged)
+  const stored = assess(writeStatements(before, accepted, statements), judged)
   const { denials, waits } = renamedConnections(before, replacement)
-  const renamed = assess(writeDenials(stored, denials, []).workspace, judged)
+  const renamed = assess(writeDenials(stored, denials, []), judged)
   const stated = writeStoredPatterns(renamed, [...judged], assess)
   const between = assess(stated, judged)
   const inherited = writeEdits(between, allowEdits(inheritedPermits(between, replacement)))
   const taken = followAcceptances(between, inherited, assess)
   const ends = waits.flatMap((wait) => [wait.namespace, ...namespacesInSubject(wait.subject)])
-  const waiting = writeWaits(assess(taken.workspace, judged), waits, ends)
+  const waiting = writeWaits(assess(taken, judged), waits, ends)
   // The record also has the calls that only other rules have admitted.
-  const last = assess(waiting.workspace, judged)
+  const last = assess(waiting, judged)
   const written = allowItems(
     last,
     inheritedItems(last, replacement).map((item) => ({ ...item, reason: answer.reason })),
     assess,
   )
-  rejectBrokenGuarantees(renamed, assess(written.workspace, judged))
-  return {
-    workspace: written.workspace,
-    rest,
-  }
+  rejectBrokenGuarantees(renamed, assess(written, judged))
+  return { workspace: written, rest }
 }
 
 function renamePattern(

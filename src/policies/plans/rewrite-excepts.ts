@@ -4,8 +4,8 @@ import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cl
 import { viewOf } from '#policies/assessment/namespace-view'
 import { sharedExceptItems } from '#policies/items/codes/rule-except'
 import { pathOfPart } from '#policies/items/part-access'
-import type { Edited } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
+import { namespacesEditedSince } from '#policies/reconcile/edited-since'
+import type { Workspace } from '#policies/store/workspace'
 import type { LineEdit } from '#policies/write/line-edit'
 import { renewAcceptances } from './follow-acceptances'
 import { writeEdits } from './write-edits'
@@ -15,13 +15,12 @@ export function isRewrite(assessment: ClusterAssessment, id: string): boolean {
 }
 
 /** An accepted rule stays accepted, because it admits the same peers. */
-export function rewriteExcepts(before: ClusterAssessment, ids: readonly string[], assess: Assessor): Edited {
+export function rewriteExcepts(before: ClusterAssessment, ids: readonly string[], assess: Assessor): Workspace {
   const edits = [...before.judged].flatMap((namespace) =>
     sharedExceptItems(viewOf(before, namespace))
       .flatMap(({ id, parts }) => (ids.includes(id) ? parts : []))
       .map((part): LineEdit => ({ kind: 'remove-rule', namespace, path: pathOfPart({ ...part, except: [] }) })),
   )
   const edited = writeEdits(before, edits)
-  const stored = renewAcceptances(before, assess(edited.workspace, before.judged), edited.paths.keys())
-  return editedSince(before.workspace, stored.workspace)
+  return renewAcceptances(before, assess(edited, before.judged), namespacesEditedSince(before.workspace, edited))
 }

@@ -116,7 +116,7 @@ function tryWrite(
     const stated = candidates
       .flatMap((candidate) => writtenPatternsOf(assessment, candidate))
       .reduce((current, one) => assess(writePattern(current, one, assess).workspace, current.judged), assessment)
-    const { workspace } = allowItems(stated, candidates.flatMap(writtenItemsOf), assess)
+    const workspace = allowItems(stated, candidates.flatMap(writtenItemsOf), assess)
     return findWorsenedGuarantee(assessment, assess(workspace, assessment.judged)) ?? 'written'
   } catch (error) {
     if (error instanceof QueryError) return 'refused'

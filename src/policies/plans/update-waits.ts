@@ -12,11 +12,11 @@ import { choiceVerbs } from '#policies/items/choices'
 import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { canWait, hasId, type Item, type ListedItem, offersOf } from '#policies/items/item'
 import { isPrediction, type Need, namespacesOf } from '#policies/needs/need'
-import type { DecisionLine, Edited } from '#policies/reconcile/edit-workspace'
+import type { DecisionLine } from '#policies/reconcile/edit-workspace'
 import { editDecisionFiles, editDecisions } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
 import { printDecision, removeDecisionLines } from '#policies/store/decisions-text'
 import { itemId } from '#policies/store/item-id'
+import type { Workspace } from '#policies/store/workspace'
 import { allowEdits } from '#policies/write/line-edit'
 import { type Choices, missingItemError, reasonsOf } from './choose-items'
 import { subjectOfNeed } from './decision-lines'
@@ -56,20 +56,20 @@ export function askedItem(review: Listing, id: string): ListedItem {
 }
 
 /** Removes the answered `wait` lines, and adds those of `--ask`. `before` is the review on which the user decided. */
-export function updateWaits(before: Listing, after: ClusterAssessment, choices: Choices, assess: Assessor): Edited {
+export function updateWaits(before: Listing, after: ClusterAssessment, choices: Choices, assess: Assessor): Workspace {
   const { ask = [] } = choices
   const answered = storeAnswers(before, after, choices)
-  const ended = endWaits(before, { ...after, workspace: answered.workspace }, choices)
-  const added = editDecisions(ended.workspace, confirmationLines(before, choices))
-  if (ask.length === 0) return editedSince(after.workspace, added.workspace)
+  const ended = endWaits(before, { ...after, workspace: answered }, choices)
+  const added = editDecisions(ended, confirmationLines(before, choices))
+  if (ask.length === 0) return added
   const reasons = reasonsOf(choices)
   const waits = ask.flatMap((id) => newWaits(after, askedItem(before, id), id, reasons.get(id)))
   const namespaces = ask.flatMap((id) => askedItem(before, id).connections.flatMap(namespacesOf))
-  return editedSince(after.workspace, writeWaits(assess(added.workspace, after.judged), waits, namespaces).workspace)
+  return writeWaits(assess(added, after.judged), waits, namespaces)
 }
 
 /** Stores each answer in the lines of its connection. That outranks its `wait` lines, wherever they remain. */
-function storeAnswers(before: Listing, after: ClusterAssessment, choices: Choices): Edited {
+function storeAnswers(before: Listing, after: ClusterAssessment, choices: Choices): Workspace {
   const { ask = [] } = choices
   const reasons = reasonsOf(choices)
   const answers = allowedWaits(before, choices)
@@ -151,11 +151,11 @@ function confirmationLines({ items, assessment }: Listing, choices: Choices): re
     }))
 }
 
-function endWaits(before: Listing, after: ClusterAssessment, choices: Choices): Edited {
+function endWaits(before: Listing, after: ClusterAssessment, choices: Choices): Workspace {
   const { decisions, workspace } = after
   // The line of a denied wait is gone by now.
   const waiting = before.assessment.decisions.waits.length > 0 ? before.assessment : after
-  if (waiting.decisions.waits.length === 0) return { workspace, paths: new Map() }
+  if (waiting.decisions.waits.length === 0) return workspace
   // Whoever restores a waiting connection, as after its server has moved, has not answered for it.
   const isRepair = (id: string): boolean =>
     choices.allow?.includes(id) === true && before.items.some((item) => item.kind === 'denied' && hasId(item, id))
@@ -179,8 +179,7 @@ function endWaits(before: Listing, after: ClusterAssessment, choices: Choices): 
   )
   const ended = withoutWaits(after, answered)
   const homes = acceptances.length === 0 ? [] : [...workspace.keys()].map((namespace) => ({ namespace }))
-  const removed = editDecisionFiles(ended.workspace, homes, (text) => text && removeDecisionLines(text, acceptances))
-  return editedSince(after.workspace, removed.workspace)
+  return editDecisionFiles(ended, homes, (text) => text && removeDecisionLines(text, acceptances))
 }
 
 /**

@@ -16,14 +16,13 @@ import { lacksDnsProxy } from '#policies/items/codes/dns-proxy-offered'
 import { type OpenRulesView, openItems } from '#policies/items/codes/rule-open'
 import type { Acceptance, Item } from '#policies/items/item'
 import { accessOfBaseline } from '#policies/items/pattern-access'
-import type { Edited } from '#policies/reconcile/edit-workspace'
 import { removeDecisions } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
 import { anyNamespace } from '#policies/record/required-labels'
 import { titleOfDecision } from '#policies/store/decisions'
 import { printSubject } from '#policies/store/decisions-text'
 import { dnsProxyId } from '#policies/store/item-id'
 import type { Permit } from '#policies/store/permits'
+import type { Workspace } from '#policies/store/workspace'
 import { allowEdits } from '#policies/write/line-edit'
 import type { Choices } from './choose-items'
 import { deleteEdits } from './closing-edits'
@@ -46,7 +45,7 @@ export function writeOffers(
   offers: readonly BaselineOffer[],
   namespaces: readonly string[],
   { assess, reasons }: Pick<Choices, 'reasons'> & { readonly assess: Assessor },
-): Edited {
+): Workspace {
   const baselines = offers.filter((offer) => offer !== 'dns-proxy')
   const peers = baselines.map(({ peer }) => peer.namespace).filter((name) => isHeld(before, name))
   const alone = beforeAnyDecision(before)
@@ -68,7 +67,7 @@ export function writeOffers(
     }),
   )
   const edited = writeEdits(before, allowEdits([...ofBaselines, ...ofProxy]))
-  const after = assess(edited.workspace, before.judged)
+  const after = assess(edited, before.judged)
   const reasonOf = (baseline: Baseline | undefined): string | undefined =>
     baseline && reasons?.get(idOfBaseline(baseline))
   const acceptances = [
@@ -86,16 +85,19 @@ export function writeOffers(
     }),
   ]
   const decisions = acceptances.map((one) => ({ ...one, verb: 'accept' as const }))
-  return editedSince(before.workspace, storeWithoutLine(edited.workspace, decisions))
+  return storeWithoutLine(edited, decisions)
 }
 
 /** Undoes baselines. The connections that depended on them, and that nobody has allowed, become items again. */
-export function withdrawBaselines(given: ClusterAssessment, baselines: readonly Baseline[], assess: Assessor): Edited {
+export function withdrawBaselines(
+  given: ClusterAssessment,
+  baselines: readonly Baseline[],
+  assess: Assessor,
+): Workspace {
   const ids = baselines.map(idOfBaseline)
   const edited = followAcceptances(given, writeEdits(given, deleteEdits(given, ids)), assess)
   const lines = heldNamespacesOf(given).flatMap((namespace) => ids.map((id) => ({ namespace, id })))
-  const { workspace } = removeDecisions(edited.workspace, lines)
-  return editedSince(given.workspace, workspace)
+  return removeDecisions(edited, lines)
 }
 
 /** `assessment` lacks the rules of all decisions, so only a handwritten baseline makes a rule needless. */

@@ -5,9 +5,8 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { withStandings } from '#policies/assessment/assess-cluster'
 import { workloadFinderOf } from '#policies/assessment/find-workloads'
 import { heldNamespacesOf, viewOf } from '#policies/assessment/namespace-view'
-import type { DecisionsHome, Edited } from '#policies/reconcile/edit-workspace'
+import type { DecisionsHome } from '#policies/reconcile/edit-workspace'
 import { editDecisions, editStoredFiles } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
 import { storeLines } from '#policies/reconcile/store-lines'
 import { parseAccessOf } from '#policies/store/decision-store'
 import type { Decision, StatedGroup, Wait } from '#policies/store/decisions'
@@ -34,7 +33,7 @@ export function writeDenials(
   before: ClusterAssessment,
   denials: readonly PlacedDecision[],
   closing: readonly LineEdit[],
-): Edited {
+): Workspace {
   const assessment = withNewDecisions(before, denials, [])
   const added = groupBy(editsOfKind(closing, 'add'), ({ namespace }) => namespace)
   const homes = denials.map(({ namespace }) => namespace).filter((name) => assessment.workspace.has(name))
@@ -47,8 +46,8 @@ export function writeDenials(
     const lines = withDecidedSubjects([...own, ...others], assessment.decisions.all)
     return lines.map((line): LineEdit => ({ kind: 'add', namespace, line }))
   })
-  const { workspace } = writeEdits(assessment, [...closing.filter(({ kind }) => kind !== 'add'), ...ofDenials])
-  return editedSince(before.workspace, storeWithoutLine(workspace, denials))
+  const workspace = writeEdits(assessment, [...closing.filter(({ kind }) => kind !== 'add'), ...ofDenials])
+  return storeWithoutLine(workspace, denials)
 }
 
 /** Marks the lines of the waiting connections in these namespaces. Those in the file of a wait's own namespace hold it. */
@@ -56,7 +55,7 @@ export function writeWaits(
   before: ClusterAssessment,
   waits: readonly PlacedWait[],
   namespaces: readonly string[],
-): Edited {
+): Workspace {
   const assessment = withNewDecisions(before, [], waits)
   const pathOf = (namespace: string): string | undefined => accessFileOf(before.workspace, namespace)?.path
   const views = heldNamespacesOf(assessment).flatMap((name) =>
@@ -81,10 +80,10 @@ export function writeWaits(
       ...fieldEdits(view.namespace, lines, fieldsOf),
     ])
   })
-  const { workspace } = writeEdits(assessment, edits)
+  const workspace = writeEdits(assessment, edits)
   const others = waits.filter((wait) => !isInLine(workspace, 'wait', wait))
   const lines = others.map((wait) => ({ namespace: wait.namespace, line: printWait(wait) }))
-  return editedSince(before.workspace, editDecisions(workspace, lines).workspace)
+  return editDecisions(workspace, lines)
 }
 
 /** The decisions file has what no line can hold, such as a declined offer, or a baseline that needs no rule. */
@@ -92,7 +91,7 @@ export function storeWithoutLine(workspace: Workspace, decisions: readonly Place
   const lines = decisions
     .filter((one) => one.isDecline || !isInLine(workspace, one.verb === 'deny' ? 'deny' : 'allow', one))
     .map((one) => ({ namespace: one.namespace, line: printDecision(one) }))
-  return editDecisions(workspace, lines).workspace
+  return editDecisions(workspace, lines)
 }
 
 function isInLine(
@@ -132,13 +131,13 @@ export function writeStatements(
   assessment: ClusterAssessment,
   workspace: Workspace,
   statements: readonly PlacedStatement[],
-): Edited {
+): Workspace {
   const isRuleless = (one: PlacedStatement): boolean => 'pattern' in one && one.pattern.verb !== 'allow'
   const ruleless = statements.flatMap((one) =>
     'pattern' in one && isRuleless(one) ? { ...one, line: printPatternLine(one.pattern) } : [],
   )
-  const stated = editStoredFiles(
-    editDecisions(workspace, ruleless).workspace,
+  return editStoredFiles(
+    editDecisions(workspace, ruleless),
     statements.filter((one) => !isRuleless(one)),
     (file, own) => {
       const { context, hasPlatform } = parseAccessOf(file)
@@ -153,5 +152,4 @@ export function writeStatements(
       })
     },
   )
-  return editedSince(workspace, stated.workspace)
 }

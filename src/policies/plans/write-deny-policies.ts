@@ -19,10 +19,10 @@ import { directoryOf } from '#policies/files/plain-home'
 import { deletedFile } from '#policies/files/policy-manifest'
 import { isPods, printEnd } from '#policies/patterns/pattern'
 import type { Edits } from '#policies/reconcile/edit-policy'
-import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editPolicies } from '#policies/reconcile/edit-workspace'
 import { unlist } from '#policies/reconcile/list-in-kustomization'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
+import type { Workspace } from '#policies/store/workspace'
 
 export function cannotEnforce(pattern: string, reason: string): Error {
   return badRequest(`no file was changed, because the guarantee '${pattern}' cannot be enforced: ${reason}`)
@@ -50,7 +50,7 @@ export function withChangedExceptions(given: ClusterAssessment, now: ClusterAsse
   return changed.filter(({ text }) => inFiles.has(text))
 }
 
-export function writeDenyPolicies(assessment: ClusterAssessment, guarantee: StatedPattern): Edited {
+export function writeDenyPolicies(assessment: ClusterAssessment, guarantee: StatedPattern): Workspace {
   const { text, pattern } = guarantee
   if (assessment.workspace.size === 0)
     throw cannotEnforce(
@@ -79,7 +79,7 @@ export function writeDenyPolicies(assessment: ClusterAssessment, guarantee: Stat
   })
 }
 
-export function deleteDenyPolicies(assessment: ClusterAssessment, pattern: string): Edited {
+export function deleteDenyPolicies(assessment: ClusterAssessment, pattern: string): Workspace {
   return editPolicies(assessment.workspace, namespacesWithFiles(assessment, pattern).slice(0, 1), (folder, edits) => {
     const view = viewOf(assessment, folder.namespace)
     for (const path of filesOfGuarantee(view, pattern)) deleteFile(view, path, edits)

@@ -14,9 +14,7 @@ import { compile } from '#policies/compile/compile'
 import { presentTimeOf } from '#policies/decisions/waits'
 import { accessOfPaths } from '#policies/handwritten/rule-paths'
 import { printDefaultDenies } from '#policies/print/print-namespace'
-import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editPolicies } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
 import { namespaceLineOf } from '#policies/reconcile/namespace-state'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import type { NamespaceWrite } from '#policies/source/write-lines'
@@ -35,7 +33,7 @@ import { addNamespaces } from './store-access'
 import { currentLinesOf, storedLinesOf, storedRulesOf, withoutDeniedWaits } from './stored-lines'
 
 /** Returns the files with the edits in their lines, and with the policies that those compile to. */
-export function writeEdits(assessment: ClusterAssessment, edits: readonly LineEdit[]): Edited {
+export function writeEdits(assessment: ClusterAssessment, edits: readonly LineEdit[]): Workspace {
   const byNamespace = groupBy(edits, ({ namespace }) => namespace)
   const added = addNamespaces(assessment, [...byNamespace.keys()])
   const writes = [...byNamespace].map(([namespace, own]) => {
@@ -43,7 +41,7 @@ export function writeEdits(assessment: ClusterAssessment, edits: readonly LineEd
     if (refusal !== undefined) throw refusal
     return write
   })
-  return editedSince(assessment.workspace, withoutEmptyFiles(assessment.workspace, run(assessment, added, writes)))
+  return withoutEmptyFiles(assessment.workspace, run(assessment, added, writes))
 }
 
 /** `edits` has the rules that the default deny needs. */
@@ -78,7 +76,7 @@ export function writeDefaultDenies(
     writes.filter((write) => !isTemplate(write)),
   )
   const assumed = new Map(writes.filter(isTemplate).map((write) => [write.namespace, write]))
-  const { workspace } = editPolicies(written, assumed.keys(), ({ namespace }, edits) =>
+  const workspace = editPolicies(written, assumed.keys(), ({ namespace }, edits) =>
     assumed.get(namespace)?.edit(targetOfView(viewOf(assessment, namespace)), edits),
   )
   return { workspace, refused: new Set(all.flatMap(({ write, refusal }) => (refusal ? write.namespace : []))) }

@@ -19,14 +19,15 @@ import type { Acceptance } from '#policies/items/item'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import { needTitle } from '#policies/needs/need'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
-import type { DecisionId, Edited } from '#policies/reconcile/edit-workspace'
+import type { DecisionId } from '#policies/reconcile/edit-workspace'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
+import { namespacesEditedSince } from '#policies/reconcile/edited-since'
 import { noDecisions } from '#policies/store/decisions'
 import { printDecision } from '#policies/store/decisions-text'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
+import type { Workspace } from '#policies/store/workspace'
 import { overridesNamespaces } from '#policies/trial/affected-policies'
 import type { LineEdit } from '#policies/write/line-edit'
 import { allowEdits } from '#policies/write/line-edit'
@@ -41,21 +42,22 @@ import { currentLinesOf } from './stored-lines'
 import { writeEdits } from './write-edits'
 
 /** `problem` completes "the rules would". */
-export type WrittenPattern = Edited & { readonly problem?: string | undefined }
+export type WrittenPattern = { readonly workspace: Workspace; readonly problem?: string | undefined }
 
 export function writePattern(before: ClusterAssessment, stated: StatedPattern, assess: Assessor): WrittenPattern {
   const { pattern } = stated
   const problem = describeOverridingDenial(before, cutsOfPattern(before, pattern))
-  if (problem !== undefined) return { workspace: before.workspace, paths: new Map(), problem }
+  if (problem !== undefined) return { workspace: before.workspace, problem }
   const written = writeEdits(
     before,
     allowEdits(permitsOfPattern(before, stated, namespacesWithRulesOf(before, pattern))),
   )
-  const after = assess(written.workspace, before.judged)
+  const after = assess(written, before.judged)
+  const edited = namespacesEditedSince(before.workspace, written)
   const [cut] = cutsOfPattern(after, pattern)
   return {
-    ...withAcceptances(before, after, written, stated),
-    problem: findUnchosen(before, after, written) ?? (cut && describeRemainingCut(after, cut)),
+    workspace: withAcceptances(before, after, edited, stated),
+    problem: findUnchosen(before, after, edited) ?? (cut && describeRemainingCut(after, cut)),
   }
 }
 
@@ -65,7 +67,7 @@ export function writePatternWhileClosing(
   stated: StatedPattern,
   namespaces: readonly string[],
   assess: Assessor,
-): Edited | undefined {
+): Workspace | undefined {
   const writable = namespaces.filter((name) => viewOf(before, name).parsed.templated.length === 0)
   const byNamespace = groupBy(permitsOfPattern(before, stated, writable), (permit) => namespaceOfPermit(permit) ?? '')
   if (byNamespace.size === 0) return undefined
@@ -83,24 +85,26 @@ export function writePatternWhileClosing(
     return [...replaced, ...allowEdits(allowed)]
   })
   const written = writeEdits(before, edits)
-  const after = assess(written.workspace, before.judged)
-  if (findUnchosen(before, after, written) !== undefined) return undefined
-  const accepted = withAcceptances(before, after, written, stated)
-  const replaced = [...written.paths.keys()].flatMap((namespace) => endedAcceptances(before, after, namespace))
-  const { workspace } = removeDecisions(accepted.workspace, replaced)
-  return editedSince(before.workspace, workspace)
+  const after = assess(written, before.judged)
+  const edited = namespacesEditedSince(before.workspace, written)
+  if (findUnchosen(before, after, edited) !== undefined) return undefined
+  const accepted = withAcceptances(before, after, edited, stated)
+  const replaced = edited.flatMap((namespace) => endedAcceptances(before, after, namespace))
+  return removeDecisions(accepted, replaced)
 }
 
 /** Undoes an allowed pattern: removes its lines, and the acceptances of its rules. */
-export function withdrawPattern(before: ClusterAssessment, stated: StatedPattern, assess: Assessor): Edited {
+export function withdrawPattern(before: ClusterAssessment, stated: StatedPattern, assess: Assessor): Workspace {
   const narrowed = followAcceptances(before, writeEdits(before, deleteEdits(before, [stated.id])), assess)
-  const between = assess(narrowed.workspace, before.judged)
-  const ended = [...narrowed.paths.keys()].flatMap((namespace) => endedAcceptances(before, between, namespace))
+  const between = assess(narrowed, before.judged)
+  const ended = namespacesEditedSince(before.workspace, narrowed).flatMap((namespace) =>
+    endedAcceptances(before, between, namespace),
+  )
   // Its exceptions end with it, so that a typed line cannot use them later.
   const exceptions =
     stated.verb === 'allow' ? patternsWith(before, 'except').filter(({ text }) => text === stated.text) : []
   const lines = [stated, ...exceptions].flatMap(({ id }) => inEveryFile(before, id))
-  const { workspace } = removeDecisions(narrowed.workspace, [
+  const workspace = removeDecisions(narrowed, [
     ...lines,
     ...ended,
     ...endedWideAcceptances(between, (need) => overlapsNeed(between, stated.pattern, need)),
@@ -110,7 +114,7 @@ export function withdrawPattern(before: ClusterAssessment, stated: StatedPattern
     throw badRequest(
       `no file was changed, because this review does not edit ${left.places.join(' and ')}; review with -A, or delete that line first`,
     )
-  return editedSince(before.workspace, workspace)
+  return workspace
 }
 
 /** Returns the acceptances of the wide rules that an edit has removed from a namespace. */
@@ -156,10 +160,14 @@ function describeRemainingCut(after: Pick<ClusterAssessment, 'judged' | 'workspa
 }
 
 /** Returns the first thing that the edit would change besides allowing the pattern. */
-function findUnchosen(before: ClusterAssessment, after: ClusterAssessment, { paths }: Edited): string | undefined {
-  const indirect = findIndirectChange(before, after, paths.keys())
+function findUnchosen(
+  before: ClusterAssessment,
+  after: ClusterAssessment,
+  edited: readonly string[],
+): string | undefined {
+  const indirect = findIndirectChange(before, after, edited)
   if (indirect !== undefined) return indirect
-  const lost = [...paths.keys()]
+  const lost = edited
     .flatMap((namespace) => before.clusterNeeds.byNamespace.get(namespace) ?? [])
     .filter((need) => before.verdictOf(need).kind === 'allowed' && after.verdictOf(need).kind !== 'allowed')
     .find((need) => denialsAround(after, need).length === 0 && !losesRuleOfGroup(before, need))
@@ -178,15 +186,15 @@ function pendingAcceptances(
 function withAcceptances(
   before: ClusterAssessment,
   after: ClusterAssessment,
-  written: Edited,
+  edited: readonly string[],
   stated: StatedPattern,
-): Edited {
+): Workspace {
   const pendingIn = (assessment: ClusterAssessment, name: string): readonly Acceptance[] => {
     const { decisions } = assessment
     const patterns = decisions.patterns.filter(({ id }) => id !== stated.id)
     return pendingAcceptances({ ...viewOf(assessment, name), decisions: { ...decisions, patterns } })
   }
-  const lines = [...written.paths.keys()].flatMap((name) => {
+  const lines = edited.flatMap((name) => {
     const known = new Set(pendingIn(before, name).map(({ id }) => id))
     return pendingIn(after, name)
       .filter(({ id }) => !known.has(id))
@@ -195,7 +203,6 @@ function withAcceptances(
         line: printDecision({ ...accepted, verb: 'accept', reason: stated.reason }),
       }))
   })
-  const covered = removeDecisions(written.workspace, withdrawnAcceptances(before, after, written.paths.keys()))
-  const stored = editDecisions(covered.workspace, lines)
-  return editedSince(before.workspace, stored.workspace)
+  const covered = removeDecisions(after.workspace, withdrawnAcceptances(before, after, edited))
+  return editDecisions(covered, lines)
 }

@@ -8,7 +8,7 @@ import type { PolicyFiles } from '#policies/files/parse-policies'
 import { removeStatedLines } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
 import { homeFileOf, parseAccessOf, rootFileOf, storedTextAt, withDecisionsText } from '#policies/store/decision-store'
-import { accessPathOf, isReviewFile } from '#policies/store/decisions'
+import { isReviewFile } from '#policies/store/decisions'
 import { addDecisionLines, removeDecisionLines } from '#policies/store/decisions-text'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { withStoredFiles } from '#policies/store/workspace'
@@ -24,8 +24,7 @@ export function editPolicies(
   workspace: Workspace,
   namespaces: Iterable<string>,
   edit: (folder: PolicyFolder, edits: Edits) => void,
-): Edited {
-  const paths = new Map<string, ReadonlySet<string>>()
+): Workspace {
   // A path is relative to its directory. A new file belongs only to the namespaces that read the same files.
   const existing = new Map<string | undefined, Edits>()
   const created = new Map<PolicyFiles, Edits>()
@@ -36,7 +35,6 @@ export function editPolicies(
     edit(view, edits)
     listInKustomization(view, edits)
     const own = [...edits].filter(([path, documents]) => earlier.get(path) !== documents)
-    if (own.length > 0) paths.set(namespace, new Set(own.map(([path]) => path)))
     for (const [path, documents] of own) {
       const into = view.files.has(path) ? earlier : getOrAdd(created, view.files, (): Edits => new Map())
       into.set(path, documents)
@@ -51,8 +49,7 @@ export function editPolicies(
       ]
       return edits.length === 0 ? files : withEdits(files, new Map(edits))
     })
-  const inputs = [...workspace].map(([name, input]) => [name, { ...input, files: editedFiles(input) }] as const)
-  return { workspace: new Map(inputs), paths }
+  return new Map([...workspace].map(([name, input]) => [name, { ...input, files: editedFiles(input) }]))
 }
 
 /** The decisions file of a namespace, the one at the root of its directory, or another that it reads. */
@@ -60,7 +57,7 @@ export type DecisionsHome = { readonly namespace: string; readonly isAtRoot?: bo
 
 export type DecisionLine = DecisionsHome & { readonly line: string }
 
-export function editDecisions(workspace: Workspace, lines: readonly DecisionLine[]): Edited {
+export function editDecisions(workspace: Workspace, lines: readonly DecisionLine[]): Workspace {
   return editDecisionFiles(workspace, lines, (text, own) =>
     addDecisionLines(
       text,
@@ -72,7 +69,7 @@ export function editDecisions(workspace: Workspace, lines: readonly DecisionLine
 export type DecisionId = DecisionsHome & { readonly id: string }
 
 /** Removes the decisions with these ids, including the stated lines and the groups of the access file. */
-export function removeDecisions(workspace: Workspace, ids: readonly DecisionId[]): Edited {
+export function removeDecisions(workspace: Workspace, ids: readonly DecisionId[]): Workspace {
   const homes = ids.flatMap((one) => [one, { ...one, isAtRoot: true }])
   return editStoredFiles(workspace, homes, (file, own) => {
     const removed = own.map(({ id }) => id)
@@ -86,7 +83,7 @@ export function editDecisionFiles<Change extends DecisionsHome>(
   workspace: Workspace,
   changes: readonly Change[],
   edit: (text: string | undefined, changes: readonly Change[]) => string | undefined,
-): Edited {
+): Workspace {
   return editStoredFiles(workspace, changes, (file, own) => withDecisionsText(file, edit(file.text, own)))
 }
 
@@ -94,9 +91,8 @@ export function editStoredFiles<Change extends DecisionsHome>(
   workspace: Workspace,
   changes: readonly Change[],
   edit: (file: StoredFile, changes: readonly Change[]) => StoredFile,
-): Edited {
+): Workspace {
   const files = new Map<string, StoredFile>()
-  const paths = new Map<string, ReadonlySet<string>>()
   for (const own of groupBy(
     changes,
     ({ namespace, isAtRoot = false, path }) => `${namespace} ${isAtRoot} ${path}`,
@@ -107,15 +103,9 @@ export function editStoredFiles<Change extends DecisionsHome>(
     const stored = input.store.get(path ?? '')?.file ?? ((isAtRoot && rootFileOf(input)) || homeFileOf(input))
     const file = files.get(stored.path) ?? stored
     const edited = edit(file, own)
-    const changed = [
-      ...(edited.text === file.text ? [] : [file.path]),
-      ...(edited.access === file.access ? [] : [accessPathOf(file.path)]),
-    ]
-    if (changed.length === 0) continue
-    files.set(stored.path, edited)
-    paths.set(namespace, new Set([...(paths.get(namespace) ?? []), ...changed]))
+    if (edited.text !== file.text || edited.access !== file.access) files.set(stored.path, edited)
   }
-  return { workspace: withStoredFiles(workspace, [...files.values()]), paths }
+  return withStoredFiles(workspace, [...files.values()])
 }
 
 /** The new text of each file that was edited for a namespace. */

@@ -40,6 +40,10 @@ export function editedSince(given: Workspace, workspace: Workspace): Edited {
   return { workspace, paths }
 }
 
+export function namespacesEditedSince(given: Workspace, workspace: Workspace): readonly string[] {
+  return [...editedSince(given, workspace).paths.keys()]
+}
+
 function namespacesOfChangedRows(old: StoredFile | undefined, file: StoredFile): ReadonlySet<string> {
   if (old?.access === file.access) return new Set()
   const [before = [], after = []] = [old, file].map((one) => one && parseAccessOf(one).rows)

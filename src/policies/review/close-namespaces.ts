@@ -41,7 +41,7 @@ import { askedItem } from '#policies/plans/update-waits'
 import { type BaselineOffer, withdrawBaselines, writeOffers } from '#policies/plans/write-baselines'
 import { rejectHandEdits } from '#policies/plans/write-edits'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { editedSince } from '#policies/reconcile/edited-since'
+import { editedSince, namespacesEditedSince } from '#policies/reconcile/edited-since'
 import type { NeedVerdict, Obstacle } from '#policies/standing/judge-need'
 import type { StatedGroup } from '#policies/store/decisions'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
@@ -178,7 +178,7 @@ function withoutBaselines({ given, setting }: WriteStage, judged: ReadonlySet<st
   if (withdrawn.length === 0) return { given, setting }
   if (given.namespaces.size === 1)
     throw badRequest('a baseline has rules in every namespace, so undo it with -A instead of -n')
-  const { workspace } = withdrawBaselines(given, withdrawn, setting.assess)
+  const workspace = withdrawBaselines(given, withdrawn, setting.assess)
   const others = remove.filter((id) => !withdrawn.map(idOfBaseline).includes(id))
   return { given: setting.assess(workspace, judged), setting: { ...setting, remove: others } }
 }
@@ -203,10 +203,7 @@ function withOffers(
   setting: ClosingSetting,
 ): Closing {
   if (offers.length === 0 || namespaces.length === 0) return closing
-  return {
-    ...closing,
-    workspace: writeOffers(setting.assess(closing.workspace, judged), offers, namespaces, setting).workspace,
-  }
+  return { ...closing, workspace: writeOffers(setting.assess(closing.workspace, judged), offers, namespaces, setting) }
 }
 
 function tried(outcome: Outcome, assess: Assessor): Outcome {
@@ -253,8 +250,8 @@ function decideListed(listed: Listed, judged: ReadonlySet<string>): Outcome {
     before = { ...tried(undecided(assess(closing.workspace, judged), closing, given.workspace), assess), shown: seen }
   }
   const allow = setting.allow?.filter((id) => !offered.some((item) => item.id === id))
-  const { taken, settled, leftOut, ...decided } = applyDecisions(before, { ...setting, allow }, assess)
-  const resolving = withClusterDns(assess(decided.workspace, judged), decided.paths.keys())
+  const { taken, settled, leftOut, workspace: decided } = applyDecisions(before, { ...setting, allow }, assess)
+  const resolving = withClusterDns(assess(decided, judged), namespacesEditedSince(before.assessment.workspace, decided))
   const updated = updateOpenLines(shown, assess(resolving, judged), setting, taken)
   const workspace = direction === undefined ? updated : limitToDirection(updated, judged, direction)
   // The default deny of a template is written by hand.

@@ -12,5 +12,5 @@ export function withDatedAcceptances(given: ClusterAssessment, { workspace, path
   const homes = [...paths.keys()].flatMap((namespace) => [{ namespace }, { namespace, isAtRoot: true }])
   const day = printDay(presentTimeOf(given))
   const dated = editDecisionFiles(workspace, homes, (text) => text && dateNewAcceptances(text, given.decisions, day))
-  return { workspace: dated.paths.size === 0 ? workspace : dated.workspace, paths }
+  return { workspace: dated, paths }
 }

@@ -37,7 +37,7 @@ import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
 import { idsOfLinesIn } from '#policies/plans/line-choices'
 import { withTriedChoices } from '#policies/plans/try-choices'
 import { updateWaits } from '#policies/plans/update-waits'
-import type { Edited } from '#policies/reconcile/edit-workspace'
+import type { Workspace } from '#policies/store/workspace'
 import type { Outcome } from './close-namespaces'
 
 type UnrecordedSetting = Choices & { readonly assess: Assessor; readonly namespace?: string | undefined }
@@ -54,7 +54,7 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
   const ofLines = idsOfLinesIn(before.assessment, ids)
   rejectChoicesForRecord({ ...ids, remove: ids.remove?.filter((id) => !ofLines.includes(id)) })
   const hasIds = choiceVerbs.some((verb) => ids[verb]?.length)
-  const { workspace } = hasIds ? decideUnrecorded(before, ids, assess) : before.edited
+  const workspace = hasIds ? decideUnrecorded(before, ids, assess) : before.edited.workspace
   const after = hasIds ? listUnrecorded(assess(workspace, judged), namespace) : before
   const { assessment } = after
   rejectBrokenGuarantees(before.assessment, assessment)
@@ -71,7 +71,7 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
 }
 
 /** Applies the ids, which can also answer a wait. A wait does not affect the status without a record, so it is not listed. */
-function decideUnrecorded(listed: Outcome, choices: Choices, assess: Assessor): Pick<Edited, 'workspace'> {
+function decideUnrecorded(listed: Outcome, choices: Choices, assess: Assessor): Workspace {
   const { assessment } = listed
   const before = { ...listed, items: [...listed.items, ...waitingItems(assessment)] }
   const decided = applyDecisions(before, choices, assess)

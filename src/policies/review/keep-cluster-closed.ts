@@ -51,12 +51,9 @@ export function keepClusterClosed(
       })),
   ]
   if (lines.length === 0) return { ...outcome, items: [...outcome.items, ...itemsOf(outcome.assessment, started)] }
-  const { workspace } = editDecisions(outcome.edited.workspace, lines)
+  const workspace = editDecisions(outcome.edited.workspace, lines)
   // The assessment can have a default deny that is only assumed, and so not among the edited files.
-  const assessment = setting.assess(
-    editDecisions(outcome.assessment.workspace, lines).workspace,
-    outcome.assessment.judged,
-  )
+  const assessment = setting.assess(editDecisions(outcome.assessment.workspace, lines), outcome.assessment.judged)
   return {
     ...outcome,
     assessment,

@@ -89,7 +89,7 @@ export function keepCopiesCurrent(given: ClusterAssessment, choices: Choices, ou
   ]
   for (const { namespace, copy } of due.values()) rejectOverfullCopy(namespace, copy)
   if (due.size === 0) return { ...outcome, items }
-  const { workspace } = editPolicies(after.workspace, due.keys(), (view, edits) => {
+  const workspace = editPolicies(after.workspace, due.keys(), (view, edits) => {
     const state = due.get(view.namespace)
     if (state !== undefined) writeCopy(view, edits, state.carrier, state.wanted)
   })

@@ -210,8 +210,8 @@ function withRemovals(
   setting: ClusterSetting,
   outcome: Outcome,
 ): Outcome {
-  const { workspace, paths } = rememberRemovals(given, outcome.assessment, outcome.edited.workspace, setting)
-  if (paths.size === 0) return outcome
+  const workspace = rememberRemovals(given, outcome.assessment, outcome.edited.workspace, setting)
+  if (workspace === outcome.edited.workspace) return outcome
   const remembered = setting.assess(workspace, given.judged)
   const { assessment, items } = decideChoices(remembered, started, { ...setting, ...noChoices })
   return { ...outcome, assessment, items, edited: editedSince(given.workspace, workspace) }

@@ -34,7 +34,7 @@ export function withClusterDns(assessment: ClusterAssessment, namespaces: Iterab
     .map((namespace) => viewOf(assessment, namespace))
     .filter((view) => mayLackDns(view) && compiledNamespaceOf(view.workspace, view.namespace)?.line.egress !== 'closed')
     .flatMap((view) => permitsForDns(view, podsIn(view.namespace), factsOfDns(view.namespace)))
-  return permits.length === 0 ? assessment.workspace : writeEdits(assessment, allowEdits(permits)).workspace
+  return permits.length === 0 ? assessment.workspace : writeEdits(assessment, allowEdits(permits))
 }
 
 /** With `dns=none`, a person has chosen that. */

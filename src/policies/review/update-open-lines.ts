@@ -17,8 +17,7 @@ export function updateOpenLines(
   taken: readonly ListedItem[],
 ): Workspace {
   const waits = updateWaits(before, after, setting, setting.assess)
-  const between =
-    waits.paths.size === 0 ? { ...after, workspace: waits.workspace } : setting.assess(waits.workspace, after.judged)
+  const between = waits === after.workspace ? after : setting.assess(waits, after.judged)
   const questions = updateQuestions(before, between, setting, taken)
-  return updateGroupLines(before, { ...between, workspace: questions.workspace }, setting, taken).workspace
+  return updateGroupLines(before, { ...between, workspace: questions }, setting, taken)
 }

@@ -155,7 +155,7 @@ function withDefaultDenies(workspace: Workspace, compared: readonly ComparedName
   return editPolicies(workspace, closing.keys(), ({ namespace }, edits) => {
     const one = closing.get(namespace)
     if (one !== undefined) writeOf(one).edit(one.target, edits)
-  }).workspace
+  })
 }
 
 /** `kubectl apply` deletes nothing, so no command deletes a default deny. */
@@ -220,7 +220,7 @@ function withRemovals(workspace: Workspace, compared: readonly ComparedNamespace
       .filter(({ title }) => !decided.has(title))
       .map((removal) => ({ namespace: line.name, line: printRemoval(removal, today, undefined) }))
   })
-  return editDecisions(workspace, lines).workspace
+  return editDecisions(workspace, lines)
 }
 
 function inexpressibleWarnings(workspace: Workspace, compared: readonly ComparedNamespace[]): readonly LineWarning[] {

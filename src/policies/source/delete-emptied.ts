@@ -40,7 +40,7 @@ export function withoutEmptiedPolicies(
     }),
   )
   const policies: string[] = []
-  const { workspace } = editPolicies(after, emptied.keys(), (folder, edits) => {
+  const workspace = editPolicies(after, emptied.keys(), (folder, edits) => {
     for (const ref of (emptied.get(folder.namespace) ?? []).map(({ meta }) => refOf(meta)))
       if (deletePolicy(folder, ref, new Map(edits)) && deletePolicy(folder, ref, edits)) policies.push(printRef(ref))
   })

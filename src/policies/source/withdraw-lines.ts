@@ -105,7 +105,7 @@ export function withdrawLines(
       })),
     ),
   )
-  const workspace = editDecisions(withoutExceptions(written, namespaces, inside), removals).workspace
+  const workspace = editDecisions(withoutExceptions(written, namespaces, inside), removals)
   return { workspace, warnings: [] }
 }
 
@@ -167,7 +167,7 @@ function withoutExceptions(
     ({ verb, text }) => verb === 'except' && removed.some((stated) => stated.text === text),
   )
   const ids = [...removed, ...exceptions].flatMap(({ id }) => namespaces.map((namespace) => ({ namespace, id })))
-  return removeDecisions(workspace, ids).workspace
+  return removeDecisions(workspace, ids)
 }
 
 function rejectDnsCut({ dns }: PlatformLine, pattern: Pattern, denials: readonly AccessLine[]): void {

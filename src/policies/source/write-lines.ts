@@ -53,7 +53,7 @@ export function writeLines(
     const { target } = convertedNamespaceOf(workspace, folder.namespace)
     byNamespace.get(folder.namespace)?.edit(target, edits)
     rejectTemplates(folder, edits)
-  }).workspace
+  })
   for (const write of writes) rejectUnchosenRules(workspace, edited, write)
   const table = workloadsOfStore(storeOf(workspace))
   const setting = {
@@ -152,5 +152,5 @@ export function withCurrentCopies(workspace: Workspace, namespaces: readonly str
   return editPolicies(workspace, outdated.keys(), (folder, edits) => {
     const copy = outdated.get(folder.namespace)
     if (copy !== undefined) writeCopy(folder, edits, copy.carrier, copy.text)
-  }).workspace
+  })
 }
