@@ -141,6 +141,13 @@ test('a range of ports for a name is refused on GKE', async () => {
   expect([code, err]).toEqual([2, expect.stringContaining('only single TCP or UDP ports')])
 })
 
+test.each(['8000-9000', '3868/SCTP'])('policy allow refuses a name with the ports %s on GKE', async (ports) => {
+  const shop = statedCluster(sketchOf(platforms[0].objects))
+  await shop.close()
+  const { code, err } = await shop.run('policy', 'allow', 'shop/api', `pay.example.net:${ports}`, './policies')
+  expect([code, err]).toEqual([2, expect.stringContaining('only single TCP or UDP ports')])
+})
+
 test.each([
   ['egress: []', 'it has no egress rule'],
   ['egress: [{ports: [{port: 443}]}]', 'a rule has no matches'],

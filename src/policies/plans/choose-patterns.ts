@@ -3,10 +3,8 @@
 import { isGlob } from '#base/glob'
 import { canAllowNames, canAllowPortRanges, policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { badRequest, FlagError, refuseFlag } from '#diagnosis/context/query-error'
-import { canHaveName } from '#objects/model/name-policy'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { denyPoliciesInFiles } from '#policies/assessment/enforced-guarantees'
-import type { Assessed } from '#policies/assessment/namespace-view'
 import { patternsWith } from '#policies/decisions/stated-patterns'
 import { type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
 import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
@@ -20,19 +18,15 @@ import {
   printPattern,
 } from '#policies/patterns/pattern'
 import { isWithinPattern, labelSetsOf, ownersOfEnd } from '#policies/patterns/pattern-scope'
-import { portsOfPattern } from '#policies/patterns/port-sets'
-import { withApiServerPorts } from '#policies/patterns/server-ports'
 import { rejectUnknownNames } from '#policies/reach/check-names'
 import { findExample } from '#policies/reach/find-example'
 import type { PopulationSources } from '#policies/reach/population'
 import { populationOf } from '#policies/reach/population'
 import { printOwner } from '#policies/record/pod-owners'
 import { labelAdvice, type PodInventory, selectionOf } from '#policies/record/select-pods'
-import { canHavePort } from '#policies/rules/name-policy-ports'
-import type { PolicyPort } from '#policies/rules/rule-draft'
-import { anyProtocol } from '#policies/rules/rule-draft'
+import { whyNoRule } from '#policies/source/define-words'
 import type { Judging } from '#policies/standing/judging'
-import { maxListedPorts } from '#policies/store/lines/expand-stated'
+import { needsEndPort } from '#policies/store/lines/expand-stated'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
 import { podsOfWord } from './choose-groups'
@@ -173,22 +167,15 @@ export function whyUnwritable(
     const owner = end.kind === 'workload' && ownersOfEnd(inventory, end).find((one) => !selectionOf(inventory, one))
     if (owner) return `no label selects ${printOwner(owner)}; ${labelAdvice(owner)}`
   }
-  if (server.kind === 'name' && !canAllowNames(context))
-    return `this network plugin has no rules for names; write the addresses of ${server.name} as a CIDR, or internet`
-  const { namePolicyKind } = policySupportOf(context)
-  if (
-    server.kind === 'name' &&
-    namePolicyKind &&
-    !portsOfRule({ inventory }, pattern).every((port) => canHavePort(namePolicyKind, port))
-  )
-    return `a rule of ${namePolicyKind.kind} has only single TCP or UDP ports; list the ports, or write :* for all`
-  if (server.kind === 'name' && namePolicyKind && !canHaveName(namePolicyKind, server.name))
-    return `${namePolicyKind.kind} does not accept the name ${server.name}; write its addresses as a CIDR, or internet`
-  if (!canAllowPortRanges(context) && portsOfRule({ inventory }, pattern).some(({ endPort }) => endPort))
+  const platform = {
+    allowsNames: canAllowNames(context),
+    namePolicyKind: policySupportOf(context).namePolicyKind,
+    lacksIpv6: policyIndex.semantics.view?.lacksIpv6,
+  }
+  const problem = whyNoRule(platform, pattern)
+  if (problem !== undefined) return problem
+  if (!canAllowPortRanges(context) && needsEndPort(pattern))
     return 'this release of Cilium may ignore a range of ports in a NetworkPolicy; write single ports, or :* for all'
-  const hasIpv6 = [client, server].some((end) => end.kind === 'range' && end.prefix.ip.family === 'ipv6')
-  if (hasIpv6 && policyIndex.semantics.view?.lacksIpv6)
-    return 'this network plugin skips a whole policy that has an IPv6 block; write an IPv4 range'
   const kinds = [client.kind, server.kind]
   const isEntity = policyIndex.semantics.hasEntities
   if (kinds.includes('nodes') && policyIndex.semantics.view?.lacksEntityRules)
@@ -226,18 +213,4 @@ function sameByLabel(inventory: PodInventory, end: PodsEnd): PatternEnd | undefi
     .filter(([key, value]) => owners.flatMap(labelSetsOf).every((labels) => labels[key] === value))
     .map(([key, value]): PodsEnd => ({ kind: 'labels', namespace: '*', labels: { [key]: value } }))
     .find((labeled) => ownersOfEnd(inventory, labeled).length === owners.length)
-}
-
-export function portsOfRule({ inventory }: Pick<Assessed, 'inventory'>, pattern: Pattern): readonly PolicyPort[] {
-  const { ports, server } = pattern
-  if (ports === undefined || ports.ranges === 'any') return [{ protocol: ports?.protocol ?? anyProtocol, port: 0 }]
-  const own = portsOfPattern(pattern)
-  return [...(server.kind === 'api-server' ? withApiServerPorts(inventory, own) : own)].flatMap(([protocol, ranges]) =>
-    ranges.flatMap(({ from, to }): readonly PolicyPort[] =>
-      // Some plugins ignore endPort, so a short range is a list.
-      to - from < maxListedPorts
-        ? Array.from({ length: to - from + 1 }, (_, at) => ({ protocol, port: from + at }))
-        : [{ protocol, port: from, endPort: to }],
-    ),
-  )
 }

@@ -4,7 +4,8 @@ import { groupBy } from '#base/group-by'
 import { backendPortNumbers, backendsOf } from '#flows/service-backends'
 import { calledServiceOfPeer } from '#network/policy/audit/called-service'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { peerSideOf, podsIn, rangeEnds } from '#policies/access/access'
+import type { AccessPort } from '#policies/access/access'
+import { allPorts, peerSideOf, podsIn, rangeEnds } from '#policies/access/access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { beforeAnyDecision } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
@@ -16,18 +17,18 @@ import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, printPattern } from '#policies/patterns/pattern'
 import { ownersOfEnd, selectorsOfEnd } from '#policies/patterns/pattern-scope'
 import { intersectPorts, joinRanges, portsOfPattern, singlePort } from '#policies/patterns/port-sets'
+import { withApiServerPorts } from '#policies/patterns/server-ports'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
 import { ownerOfPod } from '#policies/record/pod-owners'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
-import { accessPortOf } from '#policies/rules/draft-access'
 import type { PeerRule } from '#policies/rules/peer-rules'
 import { rulesOfSeenService } from '#policies/rules/seen-rules'
 import { tunnelsOfClient } from '#policies/rules/standard-rules'
 import { wordOfPattern } from '#policies/store/lines/end-word'
+import { listedPorts } from '#policies/store/lines/expand-stated'
 import { resolveWord } from '#policies/store/lines/resolve-word'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { Permit } from '#policies/store/permits'
-import { portsOfRule } from './choose-patterns'
 import { addressesOfCluster } from './describe-cluster'
 import type { AllowedPeer } from './permits-of-rules'
 import { peersOfRules, permitsOfAddition, rejectUnchosen } from './permits-of-rules'
@@ -66,7 +67,7 @@ function peersOfPattern(view: Assessed, pattern: Pattern, direction: Direction):
   const { kind, platform } = targetOfView(view)
   const side = peerSideOf({ direction })
   const end = pattern[side]
-  const ports = portsOfRule(view, pattern).map(accessPortOf)
+  const ports = portsOfRule(view, pattern)
   const lines = {
     platform: { ...platform, kind, allowsNames: true, ...addressesOfCluster(view) },
     namespaces: new Map(),
@@ -84,6 +85,15 @@ function peersOfPattern(view: Assessed, pattern: Pattern, direction: Direction):
   const ofServices =
     direction === 'egress' ? peersOfRules(view, rulesOfServices(view, pattern), { direction, kind }) : []
   return [{ ends: [...ends, ...rangeEnds(tunnels)], ports }, ...ofServices]
+}
+
+function portsOfRule({ inventory }: Pick<Assessed, 'inventory'>, pattern: Pattern): readonly AccessPort[] {
+  if (pattern.ports?.protocol === undefined) return [allPorts]
+  const own = portsOfPattern(pattern)
+  const seen = pattern.server.kind === 'api-server' ? withApiServerPorts(inventory, own) : own
+  return [...seen].flatMap(([protocol, ranges]) =>
+    ranges.flatMap((range) => listedPorts({ kind: 'numbers', protocol, ...range })),
+  )
 }
 
 /** Returns a rule for each Service in front of the pattern's server, if the plugin evaluates egress at the ClusterIP. */

@@ -16,7 +16,7 @@ import type { StoredFile } from '#policies/store/decision-store'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import type { WorkloadFinder } from '#policies/store/lines/choose-workloads'
 import type { EndWord } from '#policies/store/lines/end-word'
-import { maxListedPorts } from '#policies/store/lines/expand-stated'
+import { needsEndPort } from '#policies/store/lines/expand-stated'
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import type { LineContext } from '#policies/store/lines/resolve-word'
 import type { WorkloadTable } from '#policies/store/lines/workload-line'
@@ -103,8 +103,11 @@ export function rejectUnwritable(
   if (problem !== undefined) throw badRequest(`${place}: ${problem}`)
 }
 
-function whyNoRule(platform: PlatformLine, { client, server, ports }: Pattern): string | undefined {
-  const { allowsNames, namePolicyKind, lacksIpv6 } = platform
+export function whyNoRule(
+  { allowsNames, namePolicyKind, lacksIpv6 }: Pick<PlatformLine, 'allowsNames' | 'namePolicyKind' | 'lacksIpv6'>,
+  pattern: Pattern,
+): string | undefined {
+  const { client, server, ports } = pattern
   if (lacksIpv6 && [client, server].some((end) => end.kind === 'range' && end.prefix.ip.family === 'ipv6'))
     return 'this network plugin skips a whole policy that has an IPv6 block; write an IPv4 range'
   if (server.kind !== 'name') return undefined
@@ -113,9 +116,7 @@ function whyNoRule(platform: PlatformLine, { client, server, ports }: Pattern): 
   if (namePolicyKind === undefined) return undefined
   if (!canHaveName(namePolicyKind, server.name))
     return `${namePolicyKind.kind} does not accept the name ${server.name}; write its addresses as a CIDR, or internet`
-  const hasRange =
-    ports !== undefined && ports.ranges !== 'any' && ports.ranges.some(({ from, to }) => to - from >= maxListedPorts)
-  return hasRange && namePolicyKind.form === 'matches'
+  return namePolicyKind.form === 'matches' && (needsEndPort(pattern) || ports?.protocol === 'SCTP')
     ? `a rule of ${namePolicyKind.kind} has only single TCP or UDP ports; list the ports, or write :* for all`
     : undefined
 }

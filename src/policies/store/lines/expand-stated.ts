@@ -4,6 +4,7 @@ import type { AccessPort } from '#policies/access/access'
 import { accessPort, directions, subjectSideOf } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { accessSides } from '#policies/access/access-line'
+import type { Pattern } from '#policies/patterns/pattern'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { statePattern } from '#policies/store/pattern-decisions'
 import { wordOfPattern } from './end-word'
@@ -64,4 +65,10 @@ export function listedPorts(port: AccessPort): readonly AccessPort[] {
   return Array.from({ length: port.to - port.from + 1 }, (_, at) => accessPort(port.protocol, port.from + at))
 }
 
-export const maxListedPorts = 4
+export function needsEndPort({ ports }: Pattern): boolean {
+  return (
+    ports !== undefined && ports.ranges !== 'any' && ports.ranges.some(({ from, to }) => to - from >= maxListedPorts)
+  )
+}
+
+const maxListedPorts = 4
