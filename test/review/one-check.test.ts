@@ -381,3 +381,13 @@ test('a handwritten default deny gets the rule for DNS, also without objects', a
   expect((await shop.run('policy', 'compile', './policies', '--check')).code).toBe(0)
   expect((await shop.run('policy', 'print', './policies')).out).toContain('k8s-app: kube-dns')
 })
+
+test('a handwritten default deny for egress gets the rule for DNS when the first decision closes only ingress', async () => {
+  const shop = statedCluster({ workloads: ['shop/web', 'pay/api'], calls: [['shop/web', 'pay/api', 8080]] })
+  writePolicy(shop, 'shop', '{podSelector: {}, policyTypes: [Egress], egress: [{ports: [{port: 8080}]}]}')
+  const input = ['./policies', '-A', '--start', 'all', '--flows', './flows.jsonl']
+  expect((await shop.run('policy', 'review', ...input, '-o', 'json')).out).toContain('review.dns-unchecked')
+  const { out } = await shop.run('policy', 'review', ...input, '--allow', 'usual', '-o', 'json')
+  expect(out).not.toContain('review.dns-unchecked')
+  expect((await shop.run('policy', 'print', './policies', '-n', 'shop')).out).toContain('k8s-app: kube-dns')
+})

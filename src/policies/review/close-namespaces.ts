@@ -251,7 +251,7 @@ function decideListed(listed: Listed, judged: ReadonlySet<string>): Outcome {
   }
   const allow = setting.allow?.filter((id) => !offered.some((item) => item.id === id))
   const { taken, settled, leftOut, workspace: decided } = applyDecisions(before, { ...setting, allow }, assess)
-  const resolving = withClusterDns(assess(decided, judged), namespacesEditedSince(before.assessment.workspace, decided))
+  const resolving = withClusterDns(assess(decided, judged), namespacesEditedSince(given.workspace, decided))
   const updated = updateOpenLines(shown, assess(resolving, judged), setting, taken)
   const workspace = direction === undefined ? updated : limitToDirection(updated, judged, direction)
   // The default deny of a template is written by hand.

@@ -1,4 +1,4 @@
-/** A handwritten default deny may cut DNS, while the input lacks the DNS server with which the review would test that. */
+/** A handwritten default deny may cut DNS, while the input lacks the query or the running pod with which the review would test that. */
 
 import type { Finding } from '#base/finding'
 import { dnsPort } from '#flows/identify-peer'
@@ -10,9 +10,11 @@ import type { Assessed } from '#policies/assessment/namespace-view'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { isClusterDns } from '#policies/needs/dns-needs'
+import { isDeletedPod, isGone } from '#policies/needs/lifetime'
 import { permitsForDns } from '#policies/plans/permits-of-rules'
 import { writeEdits } from '#policies/plans/write-edits'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
+import type { PodOwner } from '#policies/record/pod-owners'
 import { factsOfDns } from '#policies/store/platform'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles } from '#policies/store/workspace'
@@ -22,7 +24,7 @@ export function uncheckedDnsNote(view: Assessed): readonly Finding[] {
   if (!mayLackDns(view)) return []
   return [
     reviewFinding('review.dns-unchecked', {
-      message: `no egress rule of ${view.namespace} has port 53, so its pods may be unable to resolve names; neither the flows nor the objects show cluster DNS`,
+      message: `no egress rule of ${view.namespace} has port 53, so its pods may be unable to resolve names; no recorded query and no running pod shows their DNS server`,
       hint: "add the cluster's objects with --context or --from, or make any decision, which writes that rule",
     }),
   ]
@@ -40,7 +42,8 @@ export function withClusterDns(assessment: ClusterAssessment, namespaces: Iterab
 /** With `dns=none`, a person has chosen that. */
 function mayLackDns(view: Assessed): boolean {
   const { namespace, needs, workspace, input, judged } = view
-  const callers = needs.filter(({ source }) => source.owner?.namespace === namespace)
+  const mayRun = (owner: PodOwner): boolean => !isGone(view, owner) && !isDeletedPod(view, owner)
+  const callers = needs.filter(({ source: { owner } }) => owner?.namespace === namespace && mayRun(owner))
   if (input.isApplied || !judged.has(namespace) || callers.length === 0 || callers.some(isClusterDns)) return false
   if (!hasDefaultDeny(view, 'egress') || compiledNamespaceOf(workspace, namespace)?.line.lacksDns) return false
   const rules = accessOf(policiesInFiles(workspace, namespace)).filter(({ direction }) => direction === 'egress')
