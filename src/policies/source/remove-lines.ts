@@ -43,7 +43,7 @@ import { withoutWorkload } from './workload-rows'
 
 export function removeConnection(given: Workspace, typed: Pattern, setting: LinesSetting): LinesOutcome {
   const pattern = resolveArguments(given, typed, setting)
-  const choice = { verb: 'none', pattern, isUndo: true } as const
+  const choice = { verb: 'none', pattern } as const
   const named = setLines(given, choice, setting)
   const { workspace } = named.edited
   // The lines that are left can have the same pods and ports in the form of an imported rule.

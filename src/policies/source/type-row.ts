@@ -75,11 +75,9 @@ export function writeOfChange(
   }
 }
 
-/** With `none`, the pattern's lines go, and its connections become questions again. */
+/** With `none`, the pattern's lines and its denials go, and its connections become questions again. */
 export type LinesChoice = {
   readonly verb: 'allow' | 'deny' | 'none'
   readonly pattern: Pattern
   readonly reason?: string | undefined
-  /** With `none`: the denials go too, and a stated line leaves no `ask` line, so that the files are as they were before. */
-  readonly isUndo?: boolean
 }

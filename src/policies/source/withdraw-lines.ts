@@ -36,7 +36,7 @@ import { convertedNamespaceOf, writeLines } from './write-lines'
 /** With the verb `none`, it stores no denial, and no choice in bulk takes the removed connections again. */
 export function withdrawLines(
   given: Workspace,
-  { verb, pattern, reason, isUndo }: LinesChoice,
+  { verb, pattern, reason }: LinesChoice,
   namespaces: readonly string[],
   setting: LinesSetting,
 ): LinesEdit {
@@ -72,7 +72,7 @@ export function withdrawLines(
     // One decision can have several lines, such as one for its Service, and one for the lookup of its name.
     const ids = new Set(removed.map(({ id }) => id))
     const lifted = stored.notes.filter(
-      (note) => isUndo && note.verb === 'deny' && beyond(accessIn(note), holes).length === 0,
+      (note) => verb === 'none' && note.verb === 'deny' && beyond(accessIn(note), holes).length === 0,
     )
     const isReplaced = (note: AccessLine): boolean =>
       lifted.some(({ id }) => id === note.id) ||
@@ -97,8 +97,9 @@ export function withdrawLines(
     changes.map(({ write }) => write),
     { isStated: ({ id }) => !inside.some((stated) => stated.id === id) },
   )
+  // A stated line leaves no `ask` line, so that the files are as they were before it.
   const removals = changes.flatMap(({ removed, write: { namespace } }) =>
-    (verb === 'none' ? removed.filter(({ by }) => !isUndo || by !== 'pattern') : []).flatMap(({ id, title = '' }) =>
+    (verb === 'none' ? removed.filter(({ by }) => by !== 'pattern') : []).flatMap(({ id, title = '' }) =>
       connectionsOfTitle(title).map((own) => ({
         namespace,
         line: printRemoval({ id, title: own }, setting.today, reason),
