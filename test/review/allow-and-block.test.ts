@@ -48,6 +48,30 @@ describe('policy allow', () => {
   })
 })
 
+describe.each([
+  ['*', 'shop/db:5432', 0],
+  ['shop/mail', '*', 0],
+  // A pod of a namespace without a default deny can still make this call.
+  ['*', '192.0.2.7:443', 1],
+])('policy remove %s %s', (client, server, code) => {
+  const denialsOf = (shop: Awaited<ReturnType<typeof closedSource>>) =>
+    [ofShop, ofPay].flatMap((file) => linesWithVerb(shop.read(file), 'deny'))
+
+  test('leaves no denial in a namespace that it does not name', async () => {
+    const shop = await closedSource()
+    expect(await shop.run('policy', 'remove', client, server, './policies')).toMatchObject({ code, err: '' })
+    expect([denialsOf(shop), (await shop.compile('--check')).code]).toEqual([[], 0])
+  })
+
+  test('undoes a block in every namespace', async () => {
+    const shop = await closedSource()
+    await shop.block(client, server, '--reason', 'incident')
+    expect(denialsOf(shop)).toHaveLength(2)
+    expect(await shop.run('policy', 'remove', client, server, './policies')).toMatchObject({ code: 0, err: '' })
+    expect([denialsOf(shop), (await shop.compile('--check')).code]).toEqual([[], 0])
+  })
+})
+
 describe('policy block', () => {
   test('stores its denial when it takes a port out of a stated line, and policy remove stores none', async () => {
     const shop = await closedSource()

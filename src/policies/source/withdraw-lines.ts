@@ -6,6 +6,7 @@ import { badRequest } from '#diagnosis/context/query-error'
 import type { AccessPort } from '#policies/access/access'
 import { accessIn, allPorts } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
+import { namespacesOfLine } from '#policies/access/access-line'
 import { beyond, containsEnd, containsPorts, isSameEnd, within } from '#policies/access/beyond'
 import { sharesPorts } from '#policies/access/overlap'
 import { compile, compiledRuleOf } from '#policies/compile/compile'
@@ -16,6 +17,7 @@ import { portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
+import type { StoredRow } from '#policies/store/access-file'
 import { removeStatedLines } from '#policies/store/access-file'
 import { parseAccessOf, withAddedLines } from '#policies/store/decision-store'
 import { printRemoval } from '#policies/store/decisions-text'
@@ -31,6 +33,7 @@ import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LinesSetting } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
 import { filesOfNamespaces, withRow, writeOfChange } from './type-row'
+import { withReplacedRows } from './workload-rows'
 import { convertedNamespaceOf, writeLines } from './write-lines'
 
 /** With the verb `none`, it stores no denial, and no choice in bulk takes the removed connections again. */
@@ -55,7 +58,11 @@ export function withdrawLines(
   )
   const ports = row.ports?.list ?? [allPorts]
   const holes = denials.flatMap((denial) => accessIn({ ...denial, ports }))
-  const narrowed = withoutDeniedPorts(typed, namespaces, pattern)
+  const isLifted = (line: AccessLine): boolean => line.verb === 'deny' && beyond(accessIn(line), holes).length === 0
+  const isLiftedRow = ({ text, lines }: StoredRow): boolean =>
+    text === printRow(row) || (lines.length > 0 && lines.every(isLifted))
+  const cleared = verb === 'none' ? withoutUnplacedRows(typed, namespaces, isLiftedRow) : typed
+  const narrowed = withoutDeniedPorts(cleared, namespaces, pattern)
   const isInside = (line: AccessLine): boolean => {
     if (line.verb === 'deny' || line.by === 'platform') return false
     if (line.by === 'pattern') return inside.some(({ id }) => id === line.id)
@@ -71,9 +78,7 @@ export function withdrawLines(
     const removed = joinLines([stored]).filter(isInside)
     // One decision can have several lines, such as one for its Service, and one for the lookup of its name.
     const ids = new Set(removed.map(({ id }) => id))
-    const lifted = stored.notes.filter(
-      (note) => verb === 'none' && note.verb === 'deny' && beyond(accessIn(note), holes).length === 0,
-    )
+    const lifted = verb === 'none' ? stored.notes.filter(isLifted) : []
     const isReplaced = (note: AccessLine): boolean =>
       lifted.some(({ id }) => id === note.id) ||
       own.some(({ id, place }) => id === note.id && (verb === 'none') === (place === note.place))
@@ -108,6 +113,22 @@ export function withdrawLines(
   )
   const workspace = editDecisions(withoutExceptions(written, namespaces, inside), removals)
   return { workspace, warnings: [] }
+}
+
+/** A denial with `*` is also in the files whose namespaces it does not name. It is not among their lines, so their write would keep it. */
+function withoutUnplacedRows(
+  workspace: Workspace,
+  namespaces: readonly string[],
+  isLifted: (row: StoredRow) => boolean,
+): Workspace {
+  const files = filesOfNamespaces(workspace, namespaces).map((file) => {
+    const { rows, namespaces: own } = parseAccessOf(file)
+    const isPlaced = ({ lines }: StoredRow): boolean =>
+      lines.flatMap(namespacesOfLine).some((name) => own.includes(name))
+    const ended = rows.filter((stored) => stored.row.verb === 'deny' && !isPlaced(stored) && isLifted(stored))
+    return withReplacedRows(file, new Map(ended.map((stored) => [stored, []])))
+  })
+  return withStoredFiles(workspace, files)
 }
 
 /** A rule can have other ends than its connection, such as the addresses of a name. */
