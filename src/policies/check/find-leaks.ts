@@ -10,6 +10,7 @@ import { accessSides, allowedBy } from '#policies/access/access-line'
 import type { RuleAccess } from '#policies/access/access-of'
 import { accessOf, deniedAccessOf, subjectOfPolicy } from '#policies/access/access-of'
 import { beyond, containsEnd, within } from '#policies/access/beyond'
+import { isDnsBesideSet } from '#policies/access/dns-queries'
 import { mayOverlap, sharesPorts } from '#policies/access/overlap'
 import { placeOfField } from '#policies/reconcile/generated-policies'
 import { folderOf } from '#policies/reconcile/target'
@@ -111,7 +112,7 @@ function admittingRulesOf(
       ? Object.values(tunnelPorts).map((port) => accessPort('TCP', port))
       : []
   const rules = accessOf(policiesInFiles(workspace, namespace)).flatMap((rule) => {
-    if (rule.direction !== denied.direction) return []
+    if (rule.direction !== denied.direction || isDnsBesideSet(rule, denied)) return []
     const isAtPort = sharesPorts(rule.ports, denied.ports)
     const mayBeAtPort = sharesPorts(rule.ports, tunnels) || rule.ports.some(({ kind }) => kind === 'named')
     if (!isAtPort && !mayBeAtPort) return []

@@ -12,6 +12,7 @@ import type { AccessLine, LineSide } from '#policies/access/access-line'
 import { deniesSet, isNamedByPerson } from '#policies/access/access-line'
 import { printAccessSet } from '#policies/access/access-text'
 import { containsEnd, containsPorts, isSameEnd, isStrictlyWithin } from '#policies/access/beyond'
+import { hasDnsBesideSet } from '#policies/access/dns-queries'
 import { indexAccess, isOneAddress } from '#policies/access/index-access'
 import { isLinkLocalBesidePublic, sharesAddresses, sharesPorts } from '#policies/access/overlap'
 import { addressesWithout, portsWithout } from '#policies/access/subtract-access'
@@ -114,6 +115,7 @@ function canLose(form: RuleForm, denial: AccessLine): boolean {
   const [{ facts }] = form.permits
   if (form.home.kind === 'host' || form.lookup !== undefined || facts.by === 'platform') return false
   if (isLinkLocalBesidePublic(form.client, denial.clients)) return false
+  if (accessIn(denial).some((denied) => hasDnsBesideSet(form, denied))) return false
   if (form.grouped.length > 0) return true
   if (deniesSet(denial)) return !(isNamedByPerson(facts) && isStrictlyWithin(form, accessIn(denial)))
   // The same selectors under another id are another connection, which no policy can tell from the denied one.

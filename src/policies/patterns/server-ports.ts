@@ -15,7 +15,7 @@ import { portsOfPattern, singlePort, subtractPorts, unitePorts } from './port-se
 
 type PortSources = { readonly inventory: PodInventory; readonly policyIndex: PolicyIndex }
 
-const dnsNumbers = [dnsPort, 5353]
+export const dnsNumbers: readonly number[] = [dnsPort, 5353]
 const dnsPorts = ['UDP', 'TCP'].flatMap((protocol) => dnsNumbers.map((port) => singlePort(protocol, port)))
 
 export const portsOfDns: PortRanges = dnsPorts.reduce(unitePorts)

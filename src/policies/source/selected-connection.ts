@@ -4,6 +4,7 @@ import type { AccessEnd, AccessPort } from '#policies/access/access'
 import { allPorts } from '#policies/access/access'
 import type { LineSide } from '#policies/access/access-line'
 import { containsPorts } from '#policies/access/beyond'
+import { hasDnsBesideSet } from '#policies/access/dns-queries'
 import type { StoredRow } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
 import { parseAccessOf } from '#policies/store/decision-store'
@@ -73,8 +74,15 @@ function subtractConnection(
   if (clients.inside.length + clients.doubtful.length === 0) return { rest: undefined, staying: [] }
   const servers = split('server', row.servers, typed.servers)
   const ports = row.ports?.list ?? [allPorts]
-  const portsAt = (server: EndWord, ...wanted: readonly Match[]): readonly AccessPort[] =>
-    ports.filter((port) => wanted.includes(matchPort(input, port, typed, endsOfWord(input, context, server, 'server'))))
+  const removed = typed.servers
+    .flatMap((word) => endsOfWord(input, context, word, 'server'))
+    .map((server) => ({ server, ports: typed.ports?.list ?? [allPorts] }))
+  const portsAt = (word: EndWord, ...wanted: readonly Match[]): readonly AccessPort[] => {
+    const ends = endsOfWord(input, context, word, 'server')
+    const hasDns = (port: AccessPort): boolean =>
+      ends.some((server) => removed.some((set) => hasDnsBesideSet({ server, ports: [port] }, set)))
+    return ports.filter((port) => wanted.includes(hasDns(port) ? 'no' : matchPort(input, port, typed, ends)))
+  }
   const part = (from: readonly EndWord[], to: readonly EndWord[], list: readonly AccessPort[]): readonly Row[] => {
     const own = list.length === ports.length ? row.ports : { text: printRowPorts(list), list, pattern: undefined }
     return [from, to, list].some(({ length }) => length === 0)

@@ -3,11 +3,12 @@
 import { printRef } from '#base/finding'
 import { isGlob, matchesGlob } from '#base/glob'
 import { badRequest } from '#diagnosis/context/query-error'
-import type { AccessPort } from '#policies/access/access'
+import type { Access, AccessPort } from '#policies/access/access'
 import { accessIn, allPorts } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
 import { namespacesOfLine } from '#policies/access/access-line'
 import { beyond, containsEnd, containsPorts, isSameEnd, within } from '#policies/access/beyond'
+import { hasDnsBesideSet } from '#policies/access/dns-queries'
 import { sharesPorts } from '#policies/access/overlap'
 import { compile, compiledRuleOf } from '#policies/compile/compile'
 import { pathsOfAccess } from '#policies/handwritten/rule-paths'
@@ -63,8 +64,9 @@ export function withdrawLines(
     text === printRow(row) || (lines.length > 0 && lines.every(isLifted))
   const cleared = verb === 'none' ? withoutUnplacedRows(typed, namespaces, isLiftedRow) : typed
   const narrowed = withoutDeniedPorts(cleared, namespaces, pattern)
+  const hasDns = (access: Access): boolean => holes.some((hole) => hasDnsBesideSet(access, hole))
   const isInside = (line: AccessLine): boolean => {
-    if (line.verb === 'deny' || line.by === 'platform') return false
+    if (line.verb === 'deny' || line.by === 'platform' || accessIn(line).some(hasDns)) return false
     if (line.by === 'pattern') return inside.some(({ id }) => id === line.id)
     return (
       (line.by !== 'baseline' && hasTitleInside(line, pattern, ports)) ||
@@ -93,7 +95,7 @@ export function withdrawLines(
     )
     const parts = pathsOfAccess(
       target,
-      beyond(within(unlisted, holes), queries).map(({ source }) => source),
+      beyond(within(unlisted, holes), queries).flatMap((rule) => (hasDns(rule) ? [] : rule.source)),
     )
     return { removed, write: writeOfChange(given, namespace, lines, { allowed: [], parts, denied: holes }) }
   })
