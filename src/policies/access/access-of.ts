@@ -93,8 +93,13 @@ type AccessRule = {
 /** Returns the access that the deny rules of cluster-wide policies take away. */
 export function deniedAccessOf(policies: readonly (TierPolicy | CiliumPolicy)[]): readonly RuleAccess[] {
   return policies.flatMap((policy) =>
-    accessOfRules(policy.meta, 'specs' in policy ? ciliumRules(policy, 'deny') : tierDenyRules(policy)),
+    accessOfRules(policy.meta, 'specs' in policy ? ciliumRules(policy, 'deny') : tierRules(policy, 'deny')),
   )
+}
+
+/** Returns the access that the allow rules of a tier have, whatever precedes them. */
+export function admittedAccessOf(policy: TierPolicy): readonly RuleAccess[] {
+  return accessOfRules(policy.meta, tierRules(policy, 'allow'))
 }
 
 const accessOfPolicy = memoize((policy: EditablePolicy): readonly RuleAccess[] =>
@@ -121,10 +126,10 @@ function accessOfRules(meta: Meta, rules: readonly AccessRule[]): readonly RuleA
   )
 }
 
-function tierDenyRules(policy: TierPolicy): readonly AccessRule[] {
+function tierRules(policy: TierPolicy, wanted: 'allow' | 'deny'): readonly AccessRule[] {
   return directions.flatMap((direction) =>
     policy[direction]
-      .filter(({ action }) => action === 'deny')
+      .filter(({ action }) => action === wanted)
       .map(({ path, peers, ports }) => ({
         path,
         direction,

@@ -10,10 +10,11 @@ import { isGone } from '#policies/needs/lifetime'
 import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
-import { intersectPorts, portsOfPattern, singlePort } from '#policies/patterns/port-sets'
+import { intersectPorts, portsOfPattern, singlePort, subtractPorts } from '#policies/patterns/port-sets'
+import { evaluateDirectionPorts } from '#policies/reach/direction-ports'
 import { exposedPairsOf } from '#policies/reach/exposed-pairs'
-import { findExample } from '#policies/reach/find-example'
-import type { Example, Possibility } from '#policies/reach/find-possible'
+import { admittingPoliciesOf, findExample } from '#policies/reach/find-example'
+import type { Example } from '#policies/reach/find-possible'
 import { judgePair } from '#policies/reach/find-possible'
 import type { Member, Population } from '#policies/reach/population'
 import { populationOf } from '#policies/reach/population'
@@ -37,8 +38,12 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
   const hasMesh = (): boolean => meshOf(context.cluster) !== undefined
   return {
     knowsEnds: (pattern) => knowsEnds(assessment, pattern),
-    cutsOf: (pattern) => cutsOfPattern(assessment, pattern),
-    reach: (connections) => describePossibility(findExample(populationOf(assessment), connections)),
+    cutsOf: (pattern) =>
+      cutsOfPattern(assessment, pattern).map(({ namespace, direction, subject, peer, ports }) => {
+        const { unknown } = evaluateDirectionPorts(populationOf(assessment), direction, subject.of, peer.of)
+        return { namespace, direction, isCertain: subtractPorts(ports, unknown).size > 0 }
+      }),
+    reach: (connections) => reach(populationOf(assessment), connections),
     findForwardedCall: (connections) => findForwardedCall(populationOf(assessment), connections),
     tryWays: (pattern) => tryWays(populationOf(assessment), pattern),
     resolveService: (pattern) => resolveService(populationOf(assessment), pattern),
@@ -96,8 +101,12 @@ function lookalikesOf(assessment: ClusterAssessment, end: PodsEnd): readonly str
     .map(({ namespace, name }) => `${namespace}/${name}`)
 }
 
-function describePossibility(found: Possibility): Reached {
-  if (found.kind === 'allowed') return { kind: 'allowed', example: describeCall(found.example) }
+function reach(population: Population, question: ReachQuestion): Reached {
+  const found = findExample(population, question)
+  if (found.kind === 'allowed') {
+    const policies = found.example.way === undefined ? admittingPoliciesOf(population, found.example) : undefined
+    return { kind: 'allowed', example: { ...describeCall(found.example), policies } }
+  }
   return found.kind === 'none' ? found : { kind: 'unknown', example: found.example && describeCall(found.example) }
 }
 

@@ -20,6 +20,7 @@ import { connectionsOfTitle } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
 import { findWrongEnd, mayBeOfCluster, otherPortsOf, showsPorts } from './check-ends'
+import { conflictsOfCuts } from './check-stated'
 import type { CheckedFiles } from './known-ends'
 import { hasReviewedLine, reviewedLinesTo, statedLinesOf } from './reviewed-lines'
 import type { CheckResults, ConnectionConflict, LineDoubt, LineNote } from './verdict'
@@ -40,14 +41,13 @@ export function checkAllowed(files: CheckedFiles, pattern: Pattern): CheckResult
 
 /** The objects decide if they have both ends, because they also show a policy that denies. */
 function denyingEndsOf({ workspace, objects }: CheckedFiles, pattern: Pattern): readonly ConnectionConflict[] {
-  const connection = typedConnectionOf(pattern)
   const ends = objects?.knowsEnds(pattern)
     ? objects.cutsOf(pattern)
     : directions.flatMap((direction) => {
         const end = pattern[subjectSideOf({ direction })]
         return isPods(end) && mayDeny(workspace, pattern, direction) ? { namespace: end.namespace, direction } : []
       })
-  return ends.map(({ namespace, direction }) => ({ kind: 'end-denies', connection, namespace, direction }))
+  return conflictsOfCuts(pattern, ends)
 }
 
 /** True if a policy can isolate an end that has got no rule. */

@@ -5,10 +5,11 @@ import { printRef } from '#base/finding'
 import { matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { selectsAll } from '#network/policy/evaluate/describe-policy'
 import type { Access, AccessEnd } from '#policies/access/access'
-import { accessIn, directions, namespaceOfEnd, publicClientEnds, subjectSideOf } from '#policies/access/access'
+import { accessIn, directions, namespaceOfEnd, podsIn, publicClientEnds, subjectSideOf } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
-import { allowedBy, deniesSet, isNamedByPerson, namespacesOfLine } from '#policies/access/access-line'
+import { accessSides, allowedBy, deniesSet, isNamedByPerson, namespacesOfLine } from '#policies/access/access-line'
 import type { RuleAccess } from '#policies/access/access-of'
 import { printAccessEnds } from '#policies/access/access-text'
 import { isStrictlyWithin, within } from '#policies/access/beyond'
@@ -17,20 +18,21 @@ import { isPods, podEndsOf } from '#policies/patterns/pattern'
 import { knownDecisions, sharedFilesOf } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { acceptancesOfDenial } from '#policies/store/admissions'
-import { inheritedFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { inheritedFilesOf, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import { linesOfRow } from '#policies/store/lines/expand-row'
 import { rowOfPattern } from '#policies/store/lines/row'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { contextOfStore, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { hasStoredLines, storeOf } from '#policies/store/workspace'
-import { otherPoliciesOf } from './check-other-policies'
 import { stillWorks } from './check-ways'
 import { hasRelabeledEnd } from './compare-workloads'
 import type { Leak } from './find-leaks'
 import { findLeaks, placeOfRule } from './find-leaks'
 import type { CheckedFiles, ExampleCall, ExceptedPattern } from './known-ends'
 import { patternOfConnection } from './known-ends'
+import { otherPoliciesIn } from './other-policies'
+import { namespacesOfRow } from './reject-broken-files'
 import type { FoundConflict, Settled } from './settle-conflicts'
 import { settleConflicts } from './settle-conflicts'
 import type { CheckResults, LineLeftOpen, TypedConnection } from './verdict'
@@ -39,9 +41,7 @@ import { typedConnectionOf } from './verdict'
 /** Tests the denials that can have an end in these namespaces. */
 export function checkDenials(files: CheckedFiles, namespaces: readonly string[]): CheckResults {
   const { workspace } = files
-  const results = denialsOf(workspace)
-    .filter((denial) => mayHaveEndIn(denial, namespaces))
-    .map((denial) => checkDenial(files, denial))
+  const results = denialsWithEndIn(workspace, namespaces).map((denial) => checkDenial(files, denial))
   const typed = namespaces.flatMap((name) => {
     const lines = compiledNamespaceOf(workspace, name)?.lines
     return lines === undefined ? [] : linesLeftOpenIn(lines, (denial) => denial.date === undefined)
@@ -58,7 +58,7 @@ export function checkBlocked(files: CheckedFiles, pattern: Pattern): Partial<Che
   const { workspace, objects } = files
   const connection = typedConnectionOf(pattern)
   const denials = denialsOfPattern(workspace, pattern)
-  const found = denials.flatMap((denial) => conflictsOfLeaks(workspace, leaksOfDenial(workspace, denial), connection))
+  const found = denials.flatMap((denial) => conflictsOfLeaks(workspace, leaksInCluster(workspace, denial), connection))
   if (found.length === 0 && !objects?.knowsEnds(pattern)) return {}
   const question = { pattern, exceptions: denials.flatMap((denial) => sparedPatternsOf(workspace, denial)) }
   if (found.length > 0 || objects === undefined) return settleConflicts(files, found, question)
@@ -81,6 +81,10 @@ export function denialsOfPattern(workspace: Workspace, pattern: Pattern): readon
   )
   const context = contextOfStore(storeOf(workspace), home?.target.platform)
   return linesOfRow(context, rowOfPattern('deny', pattern, new Map()), '')
+}
+
+export function denialsWithEndIn(workspace: Workspace, namespaces: readonly string[]): readonly AccessLine[] {
+  return denialsOf(workspace).filter((denial) => mayHaveEndIn(denial, namespaces))
 }
 
 function mayHaveEndIn({ clients, servers }: AccessLine, namespaces: readonly string[]): boolean {
@@ -116,8 +120,8 @@ function checkDenial(files: CheckedFiles, denial: AccessLine): Settled {
 
 /** Returns a call that works although no rule has the selectors of its denial: with other labels, by another kind of policy, or through a node. */
 function findUnruledCall(files: CheckedFiles, question: ExceptedPattern): ExampleCall | undefined {
-  const needsEngine =
-    hasRelabeledEnd(files, question.pattern) || otherPoliciesOf(files.workspace, question.pattern).length > 0
+  const ends = podEndsOf(question.pattern).map(({ namespace }) => namespace)
+  const needsEngine = hasRelabeledEnd(files, question.pattern) || otherPoliciesIn(files.workspace, ends).length > 0
   const reached = needsEngine ? files.objects?.reach(question) : undefined
   if (reached?.kind === 'allowed') return reached.example
   return isPods(question.pattern.server) ? files.objects?.findForwardedCall(question) : undefined
@@ -132,12 +136,18 @@ export const denialsOf = memoize((workspace: Workspace): readonly AccessLine[] =
   return [...groupBy(denials, ({ id, title }) => `${id} ${title}`).values()].map(([first]) => first)
 })
 
-/** A file without a namespace has no `workload` lines, so those of the other files say what its denials stand for. */
+/**
+ * Returns the denials that hold beyond the namespaces of their file: those of a shared file, and those with `*`, whichever file has them.
+ * A file without a namespace has no `workload` lines, so those of the other files say what its denials stand for.
+ */
 export function inheritedDenialsOf(workspace: Workspace): readonly AccessLine[] {
   const store = storeOf(workspace)
-  const rows = [...new Set([...sharedFilesOf(store), ...inheritedFilesOf(store)])]
-    .flatMap((file) => parseAccessOf(file).rows)
-    .filter(({ row }) => row.verb === 'deny')
+  const shared = new Set([...sharedFilesOf(store), ...inheritedFilesOf(store)])
+  const rows = [...new Set([...shared, ...ownFilesOf(store)])].flatMap((file) =>
+    parseAccessOf(file).rows.filter(
+      (stored) => stored.row.verb === 'deny' && (shared.has(file) || namespacesOfRow(stored).includes('*')),
+    ),
+  )
   if (rows.length === 0) return []
   const home = [...workspace.keys()].find((name) => hasStoredLines(workspace, name))
   const context = contextOfStore(store, compiledNamespaceOf(workspace, home ?? '')?.target.platform)
@@ -145,7 +155,7 @@ export function inheritedDenialsOf(workspace: Workspace): readonly AccessLine[] 
 }
 
 /** A denial of one connection has its ends under each of their names. The first is its own. */
-function accessOfDenial(workspace: Workspace, denial: AccessLine): Access | undefined {
+export function accessOfDenial(workspace: Workspace, denial: AccessLine): Access | undefined {
   // A denial of any client only declines a rule for all of them, and leaves the lines for single clients.
   if (!deniesSet(denial) && denial.clients.some(({ kind }) => kind === 'everyone')) return undefined
   const table = workloadsOfStore(storeOf(workspace))
@@ -160,9 +170,30 @@ function accessOfDenial(workspace: Workspace, denial: AccessLine): Access | unde
   return client && server && { client, server, ports: denial.ports }
 }
 
+/** If no named end of a denial is closed, the policies of each namespace that `*` stands for decide. */
 export function leaksOfDenial(workspace: Workspace, denial: AccessLine): readonly Leak[] {
   const access = accessOfDenial(workspace, denial)
-  return access === undefined ? [] : findLeaks(workspace, access, (permit) => spares(denial, permit))
+  const leaks = leaksOfPart(workspace, denial, access)
+  const parts = access && leaks.some(({ rules }) => rules.length === 0) ? partsByNamespace(workspace, access) : []
+  return parts.length === 0 ? leaks : parts.flatMap((part) => leaksOfPart(workspace, denial, part))
+}
+
+/** `*` also has the namespaces that the directory lacks, so only a named end closes all of it. */
+function leaksInCluster(workspace: Workspace, denial: AccessLine): readonly Leak[] {
+  const leaks = leaksOfDenial(workspace, denial)
+  return leaks.length > 0 ? leaks : leaksOfPart(workspace, denial, accessOfDenial(workspace, denial))
+}
+
+function leaksOfPart(workspace: Workspace, denial: AccessLine, part: Access | undefined): readonly Leak[] {
+  return part === undefined ? [] : findLeaks(workspace, part, (permit) => spares(denial, permit))
+}
+
+function partsByNamespace(workspace: Workspace, access: Access): readonly Access[] {
+  return accessSides.flatMap((side) => {
+    const end = access[side]
+    if (end.kind !== 'pods' || !selectsAll(end.namespaces)) return []
+    return [...workspace.keys()].map((namespace) => ({ ...access, [side]: podsIn(namespace, end.pods) }))
+  })
 }
 
 function spares(denial: AccessLine, permit: Permit): boolean {

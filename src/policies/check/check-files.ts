@@ -21,7 +21,7 @@ import {
 import { checkGuarantees } from './check-guarantees'
 import { conflictsOfInheritedRules } from './check-inherited-rules'
 import { checkOtherEnds } from './check-other-ends'
-import { doubtsOfOtherPolicies } from './check-other-policies'
+import { checkOtherPolicies, doubtsOfOtherPolicies } from './check-other-policies'
 import { checkRenamed } from './check-renamed'
 import { conflictsOfRules } from './check-rules'
 import { conflictsOfStated, translatedLinesOf } from './check-stated'
@@ -102,7 +102,8 @@ function checkDirectory(
     { conflicts: conflictsOfAcceptances(workspace, namespaces) },
     { doubts: doubtsOfLines(files, added) },
     { doubts: denied.flatMap((pattern) => doubtsOfDenied(files, workspace, pattern)) },
-    { doubts: [...added, ...denied].flatMap((pattern) => doubtsOfOtherPolicies(files, pattern)) },
+    { doubts: added.flatMap((pattern) => doubtsOfOtherPolicies(files, 'allowed', pattern)) },
+    checkOtherPolicies(files, namespaces),
     { notes: added.flatMap((pattern) => absentEndsOf(files, 'allow', pattern)) },
     { notes: added.flatMap((pattern) => sharedLabelsOf(files, pattern)) },
     { notes: denied.flatMap((pattern) => absentEndsOf(files, 'block', pattern)) },
@@ -120,7 +121,7 @@ function checkConnection(
   )
   const absent = absentEndsOf(files, kind === 'allowed' ? 'allow' : 'block', pattern)
   const common = {
-    doubts: doubtsOfOtherPolicies(files, pattern),
+    doubts: doubtsOfOtherPolicies(files, kind, pattern),
     notes: [...absent, ...notes, ...conflictsOfWorkloads(files, ends)],
   }
   if (kind === 'allowed') {

@@ -4,7 +4,7 @@ import type { Pattern } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { Permit } from '#policies/store/permits'
-import type { CheckedFiles } from './known-ends'
+import type { CheckedFiles, CutEnd } from './known-ends'
 import type { ConnectionConflict } from './verdict'
 import { typedConnectionOf } from './verdict'
 
@@ -24,12 +24,11 @@ export function conflictsOfStated(
   pattern: Pattern,
   namespaces: readonly string[],
 ): readonly ConnectionConflict[] {
-  return (objects?.cutsOf(pattern) ?? [])
-    .filter(({ namespace }) => namespaces.includes(namespace))
-    .map(({ namespace, direction }) => ({
-      kind: 'end-denies',
-      connection: typedConnectionOf(pattern),
-      namespace,
-      direction,
-    }))
+  const cuts = (objects?.cutsOf(pattern) ?? []).filter(({ namespace }) => namespaces.includes(namespace))
+  return conflictsOfCuts(pattern, cuts)
+}
+
+export function conflictsOfCuts(pattern: Pattern, cuts: readonly CutEnd[]): readonly ConnectionConflict[] {
+  const connection = typedConnectionOf(pattern)
+  return cuts.map(({ namespace, direction }) => ({ kind: 'end-denies', connection, namespace, direction }))
 }

@@ -7,8 +7,8 @@ import type { CheckedFiles, ExampleCall } from './known-ends'
 import type { CheckResults, StillWorks, TypedConnection, WayFails } from './verdict'
 import { typedConnectionOf } from './verdict'
 
-export function stillWorks(connection: TypedConnection, { example, way }: ExampleCall): StillWorks {
-  return { kind: 'still-works', connection, example, way }
+export function stillWorks(connection: TypedConnection, { example, way, policies }: ExampleCall): StillWorks {
+  return { kind: 'still-works', connection, example, way, policies }
 }
 
 /**

@@ -97,6 +97,9 @@ export function isolates(workspace: Workspace, namespace: string, direction: Dir
   })
 }
 
+/** A tunnel of a mesh leads to every port of its server. */
+export const portsOfTunnels = Object.values(tunnelPorts).map((port) => accessPort('TCP', port))
+
 function admittingRulesOf(
   workspace: Workspace,
   namespace: string,
@@ -106,11 +109,7 @@ function admittingRulesOf(
   const table = workloadsOfStore(storeOf(workspace))
   const { lines, target } = compiledNamespaceOf(workspace, namespace) ?? {}
   const permits = lines?.permits ?? []
-  // A tunnel of a mesh leads to every port of its server.
-  const tunnels =
-    target?.platform.hasMesh && denied.server.kind === 'pods'
-      ? Object.values(tunnelPorts).map((port) => accessPort('TCP', port))
-      : []
+  const tunnels = target?.platform.hasMesh && denied.server.kind === 'pods' ? portsOfTunnels : []
   const rules = accessOf(policiesInFiles(workspace, namespace)).flatMap((rule) => {
     if (rule.direction !== denied.direction || isDnsBesideSet(rule, denied)) return []
     const isAtPort = sharesPorts(rule.ports, denied.ports)

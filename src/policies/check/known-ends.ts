@@ -19,8 +19,8 @@ export type CheckedFiles = { readonly workspace: Workspace; readonly objects: Ob
 export type ObjectFacts = {
   /** True if the objects have each workload that a pattern names, so that they can decide it. */
   readonly knowsEnds: (pattern: Pattern) => boolean
-  /** Returns the ends at which the policies deny a connection of a pattern. */
-  readonly cutsOf: (pattern: Pattern) => readonly { readonly namespace: string; readonly direction: Direction }[]
+  /** Returns the ends at which the policies may deny a connection of a pattern. */
+  readonly cutsOf: (pattern: Pattern) => readonly (CutEnd & { readonly isCertain: boolean })[]
   /** Whether the policies allow any of these connections, by any way. */
   readonly reach: (connections: ExceptedPattern) => Reached
   /** Returns one of these connections that works only by a load balancer, a node port or a host port. */
@@ -57,6 +57,8 @@ export type ObjectFacts = {
   readonly brokenObjects: () => readonly BrokenObject[]
 }
 
+export type CutEnd = { readonly namespace: string; readonly direction: Direction }
+
 /** What the text of a broken document still shows. Without a `namespace` or a `name`, it can have any. */
 export type BrokenObject = Pick<UnreadObject, 'message' | 'hint'> & {
   readonly file: string | undefined
@@ -76,7 +78,7 @@ export type Reached =
   | { readonly kind: 'allowed'; readonly example: ExampleCall }
   | { readonly kind: 'unknown'; readonly example?: ExampleCall | undefined }
 
-export type ExampleCall = Pick<StillWorks, 'example' | 'way'> & { readonly namespaces: readonly string[] }
+export type ExampleCall = Pick<StillWorks, 'example' | 'way' | 'policies'> & { readonly namespaces: readonly string[] }
 
 export type TriedWay = Pick<WayFails, 'way' | 'keepsSource'> & {
   readonly address: string

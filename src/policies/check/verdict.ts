@@ -159,6 +159,8 @@ export type StillWorks = {
   readonly example: TypedConnection
   /** The load balancer, node port or host port that leads to the server. */
   readonly way?: string | undefined
+  /** The policies whose rules admit a direct call. */
+  readonly policies?: readonly string[] | undefined
 }
 
 /** A node translates the call, so the policies of one direction do not see the ends that the line has. */

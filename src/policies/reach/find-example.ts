@@ -1,9 +1,12 @@
 /** Finds one allowed connection of a pattern. A reader understands one of present workloads best, so that comes first. */
 
+import { printRef } from '#base/finding'
+import { rulesAtPort } from '#network/policy/evaluate/port-match'
+import { selectRules } from '#network/policy/evaluate/select-rules'
 import { isPods, type Pattern, type PodsEnd } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { findPossible, judgePair, type Possibility } from './find-possible'
+import { type Example, findPossible, judgePair, type Possibility } from './find-possible'
 import { possiblePeersOf } from './neighbors'
 import { includesMember, membersUnderAnyName } from './other-names'
 import type { Member, Population } from './population'
@@ -18,6 +21,25 @@ export function findExample(population: Population, question: ReachQuestion): Po
     if (result.kind === 'allowed') return result
   }
   return possible
+}
+
+/** Returns the policies with a rule that allows the example at one of its ends. */
+export function admittingPoliciesOf(
+  { policyIndex }: Population,
+  { client, server, ports }: Example,
+): readonly string[] {
+  const ends = [
+    ['egress', client, server],
+    ['ingress', server, client],
+  ] as const
+  const rules = ends.flatMap(([direction, subject, peer]) => {
+    const selected = selectRules(policyIndex, direction, { subject: subject.of, peer: peer.of, locality: 'apart' })
+    return [...ports].flatMap(([protocol, ranges]) =>
+      ranges.flatMap(({ from }) => rulesAtPort(selected, { protocol, port: from })),
+    )
+  })
+  const allowing = rules.filter(({ rule, isCertain }) => isCertain && rule.action === 'allow')
+  return [...new Set(allowing.map(({ policy }) => printRef(policy.source.object)))]
 }
 
 function* presentPairs(population: Population, { client, server }: Pattern): Generator<readonly [Member, Member]> {

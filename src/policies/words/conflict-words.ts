@@ -9,6 +9,7 @@ import type {
   LineDoubt,
   RuleAdmits,
   RulesDiffer,
+  StillWorks,
   WayFails,
   WrongEnd,
 } from '#policies/check/verdict'
@@ -96,7 +97,7 @@ function wordConnection(conflict: ConnectionConflict): string {
       return wordWrongEnd(conflict)
     case 'still-works':
       return conflict.way === undefined
-        ? `${conflict.example.join(' → ')} is a part of ${title}, and the policies admit it. portolan policy eval names their rules.`
+        ? wordDirectCall(conflict)
         : `${title} must fail, but ${conflict.example.join(' can call ')} by ${conflict.way}. To close that way, ${forwardingFix}.`
     case 'way-fails':
       return wordFailingWay(conflict)
@@ -107,6 +108,14 @@ function wordConnection(conflict: ConnectionConflict): string {
     default:
       return `The guarantee '${conflict.guarantee}' ${conflict.isCertain ? 'forbids' : 'may forbid'} ${title}, which ${conflict.policy === undefined ? '' : `the rule of ${conflict.policy} at `}${conflict.line} allows. Only an except line in ${decisionsFile} makes an exception.`
   }
+}
+
+function wordDirectCall({ connection, example, policies = [] }: StillWorks): string {
+  const [title, call] = [connection.join(' → '), example.join(' → ')]
+  const isWhole = title === call || title.startsWith(`${call}:`)
+  const subject = policies.length === 0 ? 'The policies' : joinWithLimit(policies, 3)
+  const admitted = isWhole ? title : `${call}, which is a part of ${title}`
+  return `${subject} ${policies.length === 1 ? 'admits' : 'admit'} ${admitted}. portolan policy eval names the rules to narrow.`
 }
 
 /** `policy remove` stores no denial. */
