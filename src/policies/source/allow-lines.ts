@@ -34,7 +34,7 @@ import { conflictsOfGuarantees, furtherPermitsOf, rejectContradictions, rejectOp
 import type { LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
-import { filesOfNamespaces, withRow, writeOfChange } from './type-row'
+import { filesOfNamespaces, withoutUnplacedRows, withRow, writeOfChange } from './type-row'
 import { convertedNamespaceOf, writeLines } from './write-lines'
 
 export function allowLines(
@@ -58,7 +58,9 @@ export function allowLines(
       access: removeStatedLines(file.access ?? '', parseAccessOf(file), [stated.id]),
     })),
   )
-  const typed = withRow(cleared, lacking, rowOfPattern('allow', pattern, fieldsOf({ reason })), setting)
+  const extended = withRow(cleared, lacking, rowOfPattern('allow', pattern, fieldsOf({ reason })), setting)
+  const isLifted = liftingTest(extended, pattern)
+  const typed = withoutUnplacedRows(extended, namespaces, ({ lines }) => lines.length > 0 && lines.every(isLifted))
   // The platform can need more for a line than when it was stated, as after its pods have joined a mesh.
   const stating = namespaces.filter(
     (namespace) =>
@@ -68,7 +70,6 @@ export function allowLines(
   const needed =
     stating.length === 0 ? [] : furtherPermitsOf(typed, { ...stated, places: [stated.text] }, stating, setting)
   const further = groupBy(needed, (permit) => namespaceOfPermit(permit))
-  const isLifted = liftingTest(typed, pattern)
   const decide = (facts: LineFacts): Partial<LineFacts> | undefined => {
     if (!isOwn(facts) || facts.verb === 'deny') return undefined
     const answer = {

@@ -1,13 +1,13 @@
 /** Types a line into access files, as a person would. */
 
 import type { Access } from '#policies/access/access'
-import { allowedBy } from '#policies/access/access-line'
+import { allowedBy, namespacesOfLine } from '#policies/access/access-line'
 import type { ClosedPath } from '#policies/handwritten/rule-paths'
 import { accessOfPaths } from '#policies/handwritten/rule-paths'
 import type { Pattern } from '#policies/patterns/pattern'
 import type { StoredRow } from '#policies/store/access-file'
 import type { StoredFile } from '#policies/store/decision-store'
-import { withAddedRow } from '#policies/store/decision-store'
+import { parseAccessOf, withAddedRow } from '#policies/store/decision-store'
 import type { Row } from '#policies/store/lines/row'
 import { printRow, printRowSet } from '#policies/store/lines/row'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
@@ -20,6 +20,7 @@ import { rewriteNamespace } from '#policies/write/rewrite-namespace'
 import { defineWords } from './define-words'
 import type { LinesReport } from './lines-report'
 import type { LinesSetting } from './lines-setting'
+import { withReplacedRows } from './workload-rows'
 import type { NamespaceWrite } from './write-lines'
 import { convertedNamespaceOf } from './write-lines'
 
@@ -39,6 +40,22 @@ export function withRow(
   const files = filesOfNamespaces(workspace, namespaces).map((file) => withAddedRow(file, text))
   // The line is not in the user's file yet, so a mistake is that of the command.
   return defineWords(withStoredFiles(workspace, files), (stored) => isSame(stored) && set, setting)
+}
+
+/** A denial with `*` is also in the files whose namespaces it does not name. It is not among their lines, so their write would keep it. */
+export function withoutUnplacedRows(
+  workspace: Workspace,
+  namespaces: readonly string[],
+  isLifted: (row: StoredRow) => boolean,
+): Workspace {
+  const files = filesOfNamespaces(workspace, namespaces).map((file) => {
+    const { rows, namespaces: own } = parseAccessOf(file)
+    const isPlaced = ({ lines }: StoredRow): boolean =>
+      lines.flatMap(namespacesOfLine).some((name) => own.includes(name))
+    const ended = rows.filter((stored) => stored.row.verb === 'deny' && !isPlaced(stored) && isLifted(stored))
+    return withReplacedRows(file, new Map(ended.map((stored) => [stored, []])))
+  })
+  return withStoredFiles(workspace, files)
 }
 
 export function filesOfNamespaces(workspace: Workspace, namespaces: readonly string[]): readonly StoredFile[] {

@@ -6,7 +6,6 @@ import { badRequest } from '#diagnosis/context/query-error'
 import type { Access, AccessPort } from '#policies/access/access'
 import { accessIn, allPorts } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
-import { namespacesOfLine } from '#policies/access/access-line'
 import { beyond, containsEnd, containsPorts, isSameEnd, within } from '#policies/access/beyond'
 import { hasDnsBesideSet } from '#policies/access/dns-queries'
 import { sharesPorts } from '#policies/access/overlap'
@@ -33,8 +32,7 @@ import type { Workspace } from '#policies/store/workspace'
 import { storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LinesSetting } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
-import { filesOfNamespaces, withRow, writeOfChange } from './type-row'
-import { withReplacedRows } from './workload-rows'
+import { filesOfNamespaces, withoutUnplacedRows, withRow, writeOfChange } from './type-row'
 import { convertedNamespaceOf, writeLines } from './write-lines'
 
 /** With the verb `none`, it stores no denial, and no choice in bulk takes the removed connections again. */
@@ -115,22 +113,6 @@ export function withdrawLines(
   )
   const workspace = editDecisions(withoutExceptions(written, namespaces, inside), removals)
   return { workspace, warnings: [] }
-}
-
-/** A denial with `*` is also in the files whose namespaces it does not name. It is not among their lines, so their write would keep it. */
-function withoutUnplacedRows(
-  workspace: Workspace,
-  namespaces: readonly string[],
-  isLifted: (row: StoredRow) => boolean,
-): Workspace {
-  const files = filesOfNamespaces(workspace, namespaces).map((file) => {
-    const { rows, namespaces: own } = parseAccessOf(file)
-    const isPlaced = ({ lines }: StoredRow): boolean =>
-      lines.flatMap(namespacesOfLine).some((name) => own.includes(name))
-    const ended = rows.filter((stored) => stored.row.verb === 'deny' && !isPlaced(stored) && isLifted(stored))
-    return withReplacedRows(file, new Map(ended.map((stored) => [stored, []])))
-  })
-  return withStoredFiles(workspace, files)
 }
 
 /** A rule can have other ends than its connection, such as the addresses of a name. */
