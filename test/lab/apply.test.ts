@@ -103,6 +103,25 @@ describeLab('policy apply on an API server', () => {
     return lab?.stop()
   })
 
+  test('a policy that is crossed for a future pod is written twice, and that pod never gets through', async () => {
+    const both = (from: object, to: object) =>
+      networkPolicy('both', {
+        podSelector: {},
+        policyTypes: ['Ingress', 'Egress'],
+        ingress: [{ from: [from] }],
+        egress: [{ to: [to] }],
+      })
+    const everyPod = { podSelector: {} }
+    const allBut = { podSelector: { matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['next'] }] } }
+    await expectApplied([both(allBut, everyPod)])
+    await expectApplied([both(everyPod, allBut)])
+    const versions = states.flat().filter(({ metadata }) => metadata.name === 'both')
+    expect(new Set(versions.map(({ metadata }) => metadata.resourceVersion)).size).toBe(3)
+    const future = (app: string) => ({ namespace: 'shop', kind: 'Pod', name: app, labels: { app }, port: 80 })
+    for (const state of states)
+      expect(allows(state, future('next'), { ...future('next'), name: 'other' }, 80)).toBe(false)
+  })
+
   test('a first closing, a moved rule and the loss of two overlapping policies keep the guarantee', async () => {
     const { out } = await expectApplied(closed)
     expect(out).toMatch(/^Cluster +lab \(https:.*\nOpens +nothing\nCloses +farm\/guest → shop\/api\n/)
