@@ -1,11 +1,12 @@
 /** The chart as Argo CD deploys it: rendered without a cluster, and rendered again for each sync. */
 import { loadAll } from 'js-yaml'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { expectGeneratedTable } from '../docs/generated-section'
-import { chartPath, startComponent } from './chart'
+import { chartPath, portolan, startComponent } from './chart'
 import { readSecret } from './container'
 import { describeLab } from './describe-lab'
 import { eventually } from './eventually'
+import { startKubeletApi } from './kubelet-api'
 import { type Lab, startLab } from './lab'
 
 let lab: Lab
@@ -44,6 +45,14 @@ describeLab('the chart under helm template', () => {
     await broker.stop()
     await broker.start()
     expect(await readTokens()).toEqual(tokens)
+  })
+
+  test('lets the CLI find the token that the broker has created', async () => {
+    const kubelets = await startKubeletApi(lab)
+    onTestFinished(() => kubelets.stop())
+    const running = lab.hub.spawn([...portolan, 'flows'], { input: '', cwd: lab.directory })
+    expect(await running.ended, running.output()).toBe(0)
+    expect(running.output()).toContain('portolan/portolan-broker')
   })
 
   test("the manual lists the agent's capabilities and host paths", async () => {

@@ -124,7 +124,7 @@ describeLab('a cluster without the shop', () => {
     const containers = [{ name: 'relay', image: 'none', ports: [{ name: 'grpc', containerPort: 4245 }] }]
     const pod = await lab.addPod({ namespace: 'kube-system', name: 'hubble-relay', labels, spec: { containers } })
     pod.spawn([process.execPath, '-e', forwardToSocket, `${directory}/socket`])
-    const stringData = { 'ca.crt': tls.authority, 'tls.crt': tls.clientCertificate, 'tls.key': tls.clientKey }
+    const stringData = { 'root.pem': tls.authority, 'tls.crt': tls.clientCertificate, 'tls.key': tls.clientKey }
     const named = (name: string) => ({ apiVersion: 'v1', metadata: { namespace: 'kube-system', name } })
     await lab.apply([
       { ...named('hubble-relay-client-certs'), kind: 'Secret', stringData },
@@ -166,14 +166,14 @@ describeLab('a cluster without the shop', () => {
     const directory = join(lab.directory, 'tls')
     mkdirSync(directory)
     const tls = makeCertificates(directory, 'portolan-broker.portolan.svc')
-    const stringData = { 'ca.crt': tls.authority, 'tls.crt': tls.serverCertificate, 'tls.key': tls.serverKey }
+    const stringData = { 'root.pem': tls.authority, 'tls.crt': tls.serverCertificate, 'tls.key': tls.serverKey }
     await lab.addNamespace('portolan')
     await lab.apply([
       { apiVersion: 'v1', kind: 'Secret', metadata: { namespace: 'portolan', name: 'tls' }, stringData },
     ])
     const install = (namespace: string, ...values: string[]) =>
       lab.hub.run(['helm', 'install', namespace, chartPath, '-n', namespace, '--create-namespace', ...values])
-    await install('portolan', '--set=broker.tls.existingSecret=tls,broker.readCluster=false')
+    await install('portolan', '--set=broker.tls.existingSecret=tls,broker.tls.caKey=root.pem,broker.readCluster=false')
     expect(await run('status')).toEqual(refusal('portolan/portolan-broker of context lab has no ready pod'))
     await startComponent(lab, 'broker')
     expect(await run('flows')).toEqual([0, expect.stringContaining('using the broker portolan/portolan-broker')])

@@ -2,7 +2,7 @@
 
 import { connect } from 'node:tls'
 import { Failure } from '#base/failure'
-import { recordOf, recordsIn } from '#base/json'
+import { type JsonRecord, recordOf, recordsIn } from '#base/json'
 import { type ClusterClient, httpStatusOf } from '../cluster/client'
 import { findBrokerServices } from '../cluster/find-brokers'
 import { type ApiObject, objectKey } from '../cluster/informer'
@@ -96,18 +96,26 @@ function severalBrokersFailure({ context }: ClusterClient, services: readonly Ap
 
 type SecretKey = { readonly secret: string; readonly key: string }
 
-/** The pod can read these Secrets itself, so a pod that only poses as a broker learns nothing from its token. */
+/** Whoever creates a pod can mount these Secrets of its namespace, so a pod that only poses as a broker learns nothing from its token. */
 function secretsOf(pod: ApiObject): Readonly<Record<'token' | 'ca', SecretKey | undefined>> {
   const { containers, volumes } = recordOf(pod.spec)
-  const variable = recordsIn(containers)
-    .flatMap(({ env }) => recordsIn(env))
-    .find(({ name }) => name === 'BROKER_TOKEN_READ')
-  const { name, key } = recordOf(recordOf(variable?.valueFrom).secretKeyRef)
-  const { secretName } = recordOf(recordsIn(volumes).find((volume) => volume.name === 'tls')?.secret)
+  const secretOfVolume = (name: string): JsonRecord =>
+    recordOf(recordsIn(volumes).find((volume) => volume.name === name)?.secret)
+  const { secretName } = secretOfVolume('tls')
+  const [{ key = 'ca.crt' } = {}] = recordsIn(secretOfVolume('broker-ca').items)
   return {
-    token: typeof name === 'string' ? { secret: name, key: String(key) } : undefined,
-    ca: typeof secretName === 'string' ? { secret: secretName, key: 'ca.crt' } : undefined,
+    token: recordsIn(containers).flatMap((container) => tokenOf(container) ?? [])[0],
+    ca: typeof secretName === 'string' ? { secret: secretName, key: String(key) } : undefined,
   }
+}
+
+/** A chart that was rendered without a cluster, as by Argo CD, has the broker create its tokens in the Secret of `--token-secret`. */
+function tokenOf({ env, args }: JsonRecord): SecretKey | undefined {
+  const variable = recordsIn(env).find(({ name }) => name === 'BROKER_TOKEN_READ')
+  const { name, key } = recordOf(recordOf(variable?.valueFrom).secretKeyRef)
+  if (typeof name === 'string') return { secret: name, key: String(key) }
+  const [created] = [args].flat().flatMap((word) => /^--token-secret=[^/]+\/(.+)$/.exec(String(word))?.[1] ?? [])
+  return created === undefined ? undefined : { secret: created, key: 'read' }
 }
 
 async function readSecretKey(
