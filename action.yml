@@ -19,7 +19,7 @@ inputs:
     description: Download remote charts and bases from the `allowedHosts` of .portolan.yaml
     default: "false"
   review:
-    description: Also run `portolan policy review` with these arguments, such as `policies -n shop`. `true` reviews every namespace of `path`. Only READY passes.
+    description: Also run `portolan policy review` with these arguments, such as `policies -n shop`. `true` reviews every namespace of `path`. NOT READY and UNKNOWN fail the job.
     default: ""
   review-changes:
     description: Also judge what the change does to network access, with these arguments of `portolan policy review`. `true` judges every namespace of `path`. Without a broker or flows, it checks no traffic.
