@@ -38,6 +38,29 @@ describe('policy allow', () => {
     expect([code, shop.files(), err]).toEqual([2, before, expect.stringContaining('shop/web -> pay/*')])
   })
 
+  test.each([
+    ['5432', 0],
+    ['5432,5433', 3],
+    ['5432/UDP', 3],
+    ['5000-6000', 0],
+  ])('doubts each listed port of %s that the server does not declare', async (ports, code) => {
+    const shop = await closedSource()
+    await shop.allow('shop/web', 'shop/db:5432')
+    expect((await shop.allow('shop/web', `shop/db:${ports}`, '--from', './cluster.yaml')).code).toBe(code)
+  })
+
+  test.each([
+    ['shop/web', 'shop/db:5432', 3],
+    ['shop/*', 'shop/db:5432', 3],
+    ['shop/web', 'shop/db:5000-6000', 3],
+    ['shop/web', 'shop/db:*', 0],
+  ])('doubts %s %s in a mesh without objects, unless it has the port of the tunnel', async (client, server, code) => {
+    const shop = await closedSource()
+    shop.edit(ofShop, (text) => text.replace(/^platform .*/m, '$& mesh=yes'))
+    const result = await shop.allow(client, server)
+    expect(result.code, result.out + result.err).toBe(code)
+  })
+
   test('undoes a block', async () => {
     const shop = await closedSource()
     await shop.block('shop/api', 'pay/gateway:8443')

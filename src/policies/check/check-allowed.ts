@@ -21,6 +21,7 @@ import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
 import { findWrongEnd, mayBeOfCluster, otherPortsOf, showsPorts } from './check-ends'
 import { conflictsOfCuts } from './check-stated'
+import { portsOfTunnels } from './find-leaks'
 import type { CheckedFiles } from './known-ends'
 import { hasReviewedLine, reviewedLinesTo, statedLinesOf } from './reviewed-lines'
 import type { CheckResults, ConnectionConflict, LineDoubt, LineNote } from './verdict'
@@ -127,8 +128,9 @@ export function uncheckedOf(workspace: Workspace, pattern: Pattern): readonly Un
   const { id } = statePattern({ verb: 'allow', pattern })
   if (statedLinesOf(workspace, id).some((line) => !containsPorts(ports, line.ports))) return []
 
-  // A review has written the rules of this very connection.
-  if (connectionsOfTitle(printPattern(pattern)).every((own) => hasReviewedLine(workspace, server, own))) return []
+  // A review has written the rules of these very connections. A set of pods or a range of ports has no such title.
+  const reviewed = connectionsOfTitle(printPattern(pattern)).filter((own) => hasReviewedLine(workspace, server, own))
+  if (reviewed.length > 0 && reviewed.length === ports.length) return []
   const atClient = reviewedLinesTo(workspace, server).filter(
     ({ direction, hasNoRule }) => direction !== 'ingress' && !hasNoRule,
   )
@@ -138,7 +140,7 @@ export function uncheckedOf(workspace: Workspace, pattern: Pattern): readonly Un
   )
   return [
     ...(showsPorts(workspace, pattern) ? [] : ['port' as const]),
-    ...(platforms.some(({ hasMesh }) => hasMesh) ? ['mesh' as const] : []),
+    ...(platforms.some(({ hasMesh }) => hasMesh) && !containsPorts(ports, portsOfTunnels) ? ['mesh' as const] : []),
     ...(platforms.some(({ seesClusterIps }) => seesClusterIps) && !isServiceKnown ? ['service' as const] : []),
   ]
 }

@@ -12,7 +12,8 @@ import { podEndsOf, printEnd, printPattern } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { parseAccessOf } from '#policies/store/decision-store'
-import { isStatedRow, patternsOfRow } from '#policies/store/lines/row'
+import { listedPorts } from '#policies/store/lines/expand-stated'
+import { isStatedRow, patternsOfRow, rowPortsOfPattern } from '#policies/store/lines/row'
 import { printServedPort } from '#policies/store/lines/served-ports'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
@@ -108,11 +109,13 @@ export function showsPorts(workspace: Workspace, { server, ports }: Pattern): bo
     ...servedPortsAt({ workspace, objects: undefined }, server).map(({ protocol, port }) => accessPort(protocol, port)),
     ...reviewedLinesTo(workspace, server).flatMap((line) => line.ports),
   ]
-  // Nobody copies a range from a Service.
-  return containsPorts(
-    known,
-    singlePortsOf(ports).map((port) => accessPort(ports?.protocol ?? 'TCP', port)),
-  )
+  return containsPorts(known, namedPortsOf(ports))
+}
+
+/** Nobody copies a range from a Service. But adjacent ports are parsed as a short range, so that counts as a list. */
+function namedPortsOf(ports: Pattern['ports']): readonly AccessPort[] {
+  const listed = ports === undefined ? [] : rowPortsOfPattern(ports).list.flatMap(listedPorts)
+  return listed.filter((port) => port.kind === 'numbers' && port.from === port.to)
 }
 
 /**
@@ -184,12 +187,11 @@ export function sharedLabelsOf({ objects }: CheckedFiles, pattern: Pattern): rea
   })
 }
 
-/** Returns the ports that the server declares, if none of them is in the pattern. A pod can listen on others. */
+/** Returns the ports that the server declares, unless it declares all of the pattern's. A pod can listen on others. */
 export function otherPortsOf(files: CheckedFiles, pattern: Pattern): readonly string[] {
   const served = pattern.server.kind === 'workload' ? servedPortsAt(files, pattern.server) : []
-  const numbers = singlePortsOf(pattern.ports)
-  if (numbers.every((number) => served.some(({ port }) => port === number))) return []
-  return [...new Set(served.map(printServedPort))]
+  const declared = served.map(({ protocol, port }) => accessPort(protocol, port))
+  return containsPorts(declared, namedPortsOf(pattern.ports)) ? [] : [...new Set(served.map(printServedPort))]
 }
 
 /** Returns the mistake of a namespace that the input lacks, and that is nearly one which it has. */
