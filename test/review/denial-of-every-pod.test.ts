@@ -1,6 +1,7 @@
 /** `*` in a `deny` line is every pod of the cluster, whichever access file has the line. */
+import { rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { closedSource, ofPay } from '../support/closed-source'
+import { closedSource, ofPay, sourceSketch } from '../support/closed-source'
 
 test('the check and policy eval agree on a denial in the file of a third namespace', async () => {
   const shop = await closedSource()
@@ -44,4 +45,36 @@ test.each([
   expect(shop.read(ofPay)).toContain('deny ')
   expect(await shop.run('policy', verb, client, server, './policies')).toMatchObject({ err: '' })
   expect(Object.values(shop.files()).join()).not.toMatch(/^deny /m)
+})
+
+/** It leaves its namespace without a default deny, so a denial with `*` is open there from the start. */
+const openPolicy = `apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: ours, namespace: tools}
+spec: {podSelector: {matchLabels: {app: vault}}}
+`
+
+test.each([
+  ['deny batch/* -> *', '*', 'shop/db:5432'],
+  ['deny * -> legacy/*', 'shop/web', '*:8080'],
+])('no line opens a further part of %s, whose named end is not closed', async (denial, client, server) => {
+  const shop = await closedSource({
+    ...sourceSketch,
+    workloads: [...sourceSketch.workloads, 'batch/job', 'legacy/crm'],
+  })
+  for (const name of ['batch', 'legacy']) rmSync(shop.path(`policies/${name}`), { recursive: true, force: true })
+  shop.write('policies/tools/ours.yaml', openPolicy)
+  shop.type(ofPay, denial)
+  const compiled = await shop.compile()
+  expect([compiled.code, compiled.out]).toEqual([0, expect.stringMatching(/no policy for (?:batch|legacy)/)])
+  const before = shop.files()
+  const { code, err } = await shop.allow(client, server)
+  expect([code, shop.files(), err]).toEqual([2, before, expect.stringContaining('would admit')])
+})
+
+test('the address of a metadata server is not that of a pod or a Service', async () => {
+  const shop = await closedSource()
+  await shop.allow('shop/web', 'shop/db:5432')
+  expect((await shop.block('shop/*', '169.254.169.254')).code).toBe(0)
+  expect((await shop.block('shop/*', '10.1.2.3')).code).toBe(3)
 })

@@ -24,7 +24,7 @@ import { rowOfPattern } from '#policies/store/lines/row'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { contextOfStore, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { hasStoredLines, storeOf } from '#policies/store/workspace'
+import { hasStoredLines, policiesInFiles, storeOf } from '#policies/store/workspace'
 import { stillWorks } from './check-ways'
 import { hasRelabeledEnd } from './compare-workloads'
 import type { Leak } from './find-leaks'
@@ -35,13 +35,14 @@ import { otherPoliciesIn } from './other-policies'
 import { namespacesOfRow } from './reject-broken-files'
 import type { FoundConflict, Settled } from './settle-conflicts'
 import { settleConflicts } from './settle-conflicts'
-import type { CheckResults, LineLeftOpen, TypedConnection } from './verdict'
+import type { CheckResults, LineLeftOpen, LineNote, TypedConnection } from './verdict'
 import { typedConnectionOf } from './verdict'
 
 /** Tests the denials that can have an end in these namespaces. */
 export function checkDenials(files: CheckedFiles, namespaces: readonly string[]): CheckResults {
   const { workspace } = files
-  const results = denialsWithEndIn(workspace, namespaces).map((denial) => checkDenial(files, denial))
+  const denials = denialsWithEndIn(workspace, namespaces)
+  const results = denials.map((denial) => checkDenial(files, denial))
   const typed = namespaces.flatMap((name) => {
     const lines = compiledNamespaceOf(workspace, name)?.lines
     return lines === undefined ? [] : linesLeftOpenIn(lines, (denial) => denial.date === undefined)
@@ -49,8 +50,24 @@ export function checkDenials(files: CheckedFiles, namespaces: readonly string[])
   return {
     conflicts: results.flatMap(({ conflicts }) => conflicts),
     doubts: results.flatMap(({ doubts }) => doubts),
-    notes: typed.map((spared) => ({ kind: 'spared', ...spared })),
+    notes: [
+      ...typed.map((spared): LineNote => ({ kind: 'spared', ...spared })),
+      ...denials.flatMap((denial) => unreadEndsOfDenial(workspace, denial)),
+    ],
   }
+}
+
+/** Returns the named ends whose policies would have to close a denial, and are not in this directory. */
+function unreadEndsOfDenial(workspace: Workspace, denial: AccessLine): readonly LineNote[] {
+  const access = accessOfDenial(workspace, denial)
+  if (access === undefined) return []
+  return directions.flatMap((direction) => {
+    const namespace = namespaceOfEnd(access[subjectSideOf({ direction })])
+    if (namespace === undefined || (workspace.has(namespace) && policiesInFiles(workspace, namespace).length > 0))
+      return []
+    const isOpen = leaksOfPart(workspace, denial, access).some(({ rules }) => rules.length === 0)
+    return isOpen ? { kind: 'end-unread', namespace, direction } : []
+  })
 }
 
 /** Tests one pattern. Whoever blocks it now has not accepted a rule that admits it. */
@@ -176,6 +193,16 @@ export function leaksOfDenial(workspace: Workspace, denial: AccessLine): readonl
   const leaks = leaksOfPart(workspace, denial, access)
   const parts = access && leaks.some(({ rules }) => rules.length === 0) ? partsByNamespace(workspace, access) : []
   return parts.length === 0 ? leaks : parts.flatMap((part) => leaksOfPart(workspace, denial, part))
+}
+
+/** Returns the leaks of the parts of a denial that were closed before. With `*`, it can be closed in some namespaces, and open in others. */
+export function openedLeaksOf(before: Workspace, after: Workspace, denial: AccessLine): readonly Leak[] {
+  const leaks = leaksOfDenial(after, denial)
+  if (leaks.length === 0 || leaksOfDenial(before, denial).length === 0) return leaks
+  const access = accessOfDenial(after, denial)
+  return (access === undefined ? [] : partsByNamespace(after, access))
+    .filter((part) => leaksOfPart(before, denial, part).length === 0)
+    .flatMap((part) => leaksOfPart(after, denial, part))
 }
 
 /** `*` also has the namespaces that the directory lacks, so only a named end closes all of it. */

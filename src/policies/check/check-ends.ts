@@ -2,6 +2,8 @@
 
 import { didYouMean } from '#base/closest-name'
 import { isGlob } from '#base/glob'
+import { containsIp } from '#base/prefix'
+import { specialRanges } from '#base/special-ranges'
 import { classifyAddress } from '#flows/address'
 import type { AccessPort } from '#policies/access/access'
 import { accessPort, rangeEnds } from '#policies/access/access'
@@ -140,11 +142,12 @@ export function doubtsOfDenied(files: CheckedFiles, former: Workspace, pattern: 
   return mayBeOfCluster(files, former, server) ? doubt('address', { kind: 'labels', namespace: '*', labels: {} }) : []
 }
 
-/** True for a private address that no line has allowed, unless the objects have the addresses of the cluster. */
+/** True for a private address that no line has allowed, unless the objects have the addresses of the cluster. No pod or Service has a link-local one. */
 export function mayBeOfCluster({ objects }: CheckedFiles, former: Workspace, end: PatternEnd): boolean {
   const address = addressOf(end)
   if (address === undefined || classifyAddress(address) !== 'private') return false
-  if (objects?.showsAddresses()) return false
+  const isLinkLocal = end.kind === 'range' && specialRanges('link-local').some((one) => containsIp(one, end.prefix.ip))
+  if (isLinkLocal || objects?.showsAddresses()) return false
   const hasAddress = ({ verb, by, servers }: AccessLine): boolean =>
     verb !== 'deny' &&
     servers.some(

@@ -9,7 +9,7 @@ import { accessSides, deniesSet } from '#policies/access/access-line'
 import { containsEnd, isStrictlyWithin } from '#policies/access/beyond'
 import { sharesPorts } from '#policies/access/overlap'
 import { uncheckedOf } from '#policies/check/check-allowed'
-import { leaksOfDenial } from '#policies/check/check-denials'
+import { openedLeaksOf } from '#policies/check/check-denials'
 import type { ComparedNamespace } from '#policies/check/compare-source'
 import { isolates } from '#policies/check/find-leaks'
 import type { LineViolation } from '#policies/check/find-violations'
@@ -135,10 +135,10 @@ export function rejectContradictions({ notes }: NamespaceLines, added: readonly 
 /** Throws if the rules that the command adds would open a denial, which can stand in the file of the other end. */
 export function rejectOpenedDenials(before: Workspace, after: Workspace, denials: readonly AccessLine[]): void {
   for (const denial of denials) {
-    const certain = leaksOfDenial(after, denial).filter(({ isCertain }) => isCertain)
-    const opening = certain.flatMap(({ rules }) => rules).find(({ line }) => line !== undefined)
     // Without its policies, a denial is open at both ends, and no new rule is the cause.
-    if (opening === undefined || leaksOfDenial(before, denial).length > 0) continue
+    const certain = openedLeaksOf(before, after, denial).filter(({ isCertain }) => isCertain)
+    const opening = certain.flatMap(({ rules }) => rules).find(({ line }) => line !== undefined)
+    if (opening === undefined) continue
     throw badRequest(
       `no file was changed, because ${opening.line} would admit ${shownTitleOf(denial.title ?? '')}, which ${denial.place} denies; allow less, or delete that denial`,
     )
