@@ -50,10 +50,10 @@ export function compilePeers(element: CiliumRuleEntry, context: PeerContext): 'a
     ...(nodes ?? []).map(({ path: at, selector }) =>
       ciliumPeerMatch(at, { kind: 'labels', selector: addRequirement(endpointSelector(selector), aRemoteNode) }),
     ),
-    ...(groups ?? []).map(({ path: at, text }) => ({
+    ...(groups ?? []).map(({ path: at }) => ({
       kind: 'unknown' as const,
       path: at,
-      why: `only AWS knows the addresses of ${text}`,
+      why: 'only AWS knows the addresses of a security group',
       isOutside: true,
     })),
     ...(services ?? []).flatMap((service) => servicePeers(service, context)),
