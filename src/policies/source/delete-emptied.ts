@@ -1,8 +1,11 @@
 /** Deletes the policies of Portolan's that `policy remove` has left without a rule. */
 
 import { printRef } from '#base/finding'
+import type { Direction } from '#network/policy/rules/policy-rule'
 import { refOf } from '#objects/model/meta'
 import type { EditablePolicy } from '#policies/access/access-of'
+import { subjectOfPolicy } from '#policies/access/access-of'
+import { containsEnd } from '#policies/access/beyond'
 import { keyOfObject } from '#policies/files/policy-manifest'
 import { deletePolicy } from '#policies/handwritten/delete-policy'
 import { hasNotes } from '#policies/print/own-notes'
@@ -10,6 +13,7 @@ import { editPolicies } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { documentOf, generatedPoliciesOf } from '#policies/reconcile/generated-policies'
 import { isDefaultDeny, rulesOfPolicy, workloadAnnotation } from '#policies/reconcile/own-policies'
+import { policiesOfFolder } from '#policies/reconcile/target'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
 import { compiledNamespacesOf, isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
 import { deniesByDefault } from '#policies/store/lines/namespace-line'
@@ -48,14 +52,25 @@ export function withoutEmptiedPolicies(
 }
 
 /** A deployer that does not prune would keep the former rules, so it gets the empty policy. */
-function isNeedless({ target, line }: CompiledNamespace, policy: EditablePolicy): boolean {
+function isNeedless(compiled: CompiledNamespace, policy: EditablePolicy): boolean {
+  const { target } = compiled
   const name = printRef(refOf(policy.meta))
   const rendered = target.parsed.rendering?.policies.find(({ object }) => keyOfObject(object) === name)
   return (
     rulesOfPolicy(policy).length === 0 &&
     !isDefaultDeny(policy) &&
-    isolatedDirectionsOf(policy).every((direction) => deniesByDefault(line, direction)) &&
+    isolatedDirectionsOf(policy).every((direction) => isIsolatedWithout(compiled, policy, direction)) &&
     !hasNotes(documentOf(target, policy)) &&
     (rendered?.isDeployedByMerge !== true || rendered.isPrunable === true)
   )
+}
+
+/** In an open namespace, the policy has added access beside a handwritten one. It must not close the pods once that is deleted. */
+function isIsolatedWithout({ target, line }: CompiledNamespace, policy: EditablePolicy, direction: Direction): boolean {
+  if (deniesByDefault(line, direction)) return true
+  const [generated, pods] = [generatedPoliciesOf(target), subjectOfPolicy(policy)]
+  return policiesOfFolder(target).some((other) => {
+    const subject = generated.includes(other) ? undefined : subjectOfPolicy(other)
+    return subject && pods && containsEnd(subject, pods) && isolatedDirectionsOf(other).includes(direction)
+  })
 }
