@@ -66,7 +66,7 @@ test.each([
   shop.write('policies/tools/ours.yaml', openPolicy)
   shop.type(ofPay, denial)
   const compiled = await shop.compile()
-  expect([compiled.code, compiled.out]).toEqual([0, expect.stringMatching(/no policy for (?:batch|legacy)/)])
+  expect([compiled.code, compiled.out]).toEqual([3, expect.stringContaining('No policy of this directory')])
   const before = shop.files()
   const { code, err } = await shop.allow(client, server)
   expect([code, shop.files(), err]).toEqual([2, before, expect.stringContaining('would admit')])

@@ -12,19 +12,20 @@ import type { AccessLine } from '#policies/access/access-line'
 import { accessSides, allowedBy, deniesSet, isNamedByPerson, namespacesOfLine } from '#policies/access/access-line'
 import type { RuleAccess } from '#policies/access/access-of'
 import { printAccessEnds } from '#policies/access/access-text'
-import { isStrictlyWithin, within } from '#policies/access/beyond'
+import { containsEnd, isStrictlyWithin, within } from '#policies/access/beyond'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, podEndsOf } from '#policies/patterns/pattern'
 import { knownDecisions, sharedFilesOf } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { acceptancesOfDenial } from '#policies/store/admissions'
 import { inheritedFilesOf, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { patternWithId } from '#policies/store/decisions'
 import { linesOfRow } from '#policies/store/lines/expand-row'
 import { rowOfPattern } from '#policies/store/lines/row'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { contextOfStore, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { hasStoredLines, policiesInFiles, storeOf } from '#policies/store/workspace'
+import { hasStoredLines, storeOf } from '#policies/store/workspace'
 import { stillWorks } from './check-ways'
 import { hasRelabeledEnd } from './compare-workloads'
 import type { Leak } from './find-leaks'
@@ -35,14 +36,13 @@ import { otherPoliciesIn } from './other-policies'
 import { namespacesOfRow } from './reject-broken-files'
 import type { FoundConflict, Settled } from './settle-conflicts'
 import { settleConflicts } from './settle-conflicts'
-import type { CheckResults, LineLeftOpen, LineNote, TypedConnection } from './verdict'
+import type { CheckResults, LineLeftOpen, TypedConnection } from './verdict'
 import { typedConnectionOf } from './verdict'
 
 /** Tests the denials that can have an end in these namespaces. */
 export function checkDenials(files: CheckedFiles, namespaces: readonly string[]): CheckResults {
   const { workspace } = files
-  const denials = denialsWithEndIn(workspace, namespaces)
-  const results = denials.map((denial) => checkDenial(files, denial))
+  const results = denialsWithEndIn(workspace, namespaces).map((denial) => checkDenial(files, denial))
   const typed = namespaces.flatMap((name) => {
     const lines = compiledNamespaceOf(workspace, name)?.lines
     return lines === undefined ? [] : linesLeftOpenIn(lines, (denial) => denial.date === undefined)
@@ -50,24 +50,8 @@ export function checkDenials(files: CheckedFiles, namespaces: readonly string[])
   return {
     conflicts: results.flatMap(({ conflicts }) => conflicts),
     doubts: results.flatMap(({ doubts }) => doubts),
-    notes: [
-      ...typed.map((spared): LineNote => ({ kind: 'spared', ...spared })),
-      ...denials.flatMap((denial) => unreadEndsOfDenial(workspace, denial)),
-    ],
+    notes: typed.map((spared) => ({ kind: 'spared', ...spared })),
   }
-}
-
-/** Returns the named ends whose policies would have to close a denial, and are not in this directory. */
-function unreadEndsOfDenial(workspace: Workspace, denial: AccessLine): readonly LineNote[] {
-  const access = accessOfDenial(workspace, denial)
-  if (access === undefined) return []
-  return directions.flatMap((direction) => {
-    const namespace = namespaceOfEnd(access[subjectSideOf({ direction })])
-    if (namespace === undefined || (workspace.has(namespace) && policiesInFiles(workspace, namespace).length > 0))
-      return []
-    const isOpen = leaksOfPart(workspace, denial, access).some(({ rules }) => rules.length === 0)
-    return isOpen ? { kind: 'end-unread', namespace, direction } : []
-  })
 }
 
 /** Tests one pattern. Whoever blocks it now has not accepted a rule that admits it. */
@@ -212,7 +196,7 @@ function leaksInCluster(workspace: Workspace, denial: AccessLine): readonly Leak
 }
 
 function leaksOfPart(workspace: Workspace, denial: AccessLine, part: Access | undefined): readonly Leak[] {
-  return part === undefined ? [] : findLeaks(workspace, part, (permit) => spares(denial, permit))
+  return part === undefined ? [] : findLeaks(workspace, part, (permit) => sparesInFiles(workspace, denial, permit))
 }
 
 function partsByNamespace(workspace: Workspace, access: Access): readonly Access[] {
@@ -225,6 +209,19 @@ function partsByNamespace(workspace: Workspace, access: Access): readonly Access
 
 function spares(denial: AccessLine, permit: Permit): boolean {
   return deniesSet(denial) && isNamedByPerson(permit.facts) && isStrictlyWithin(permit, accessIn(denial))
+}
+
+/** A stated line can have a further line for one of its workloads. Nobody has named that one, so the pods of the stated line count. */
+function sparesInFiles(workspace: Workspace, denial: AccessLine, permit: Permit): boolean {
+  if (!spares(denial, permit)) return false
+  const stated = permit.facts.by === 'pattern' ? patternWithId(knownDecisions(workspace), permit.facts.id) : undefined
+  const named = stated === undefined ? [] : denialsOfPattern(workspace, stated.pattern).flatMap(accessIn)
+  const holes = accessIn(denial)
+  return named.every((access) =>
+    holes.some((hole) =>
+      accessSides.every((side) => access[side].kind !== 'pods' || containsEnd(hole[side], access[side])),
+    ),
+  )
 }
 
 /** True if the lines of each end say that it stays open. Any other end has its policies elsewhere, or gets them later. */
@@ -292,7 +289,7 @@ function sparedPatternsOf(workspace: Workspace, denial: AccessLine): readonly Pa
     ({ lines }) => lines.permits,
   )
   return permits
-    .filter((permit) => spares(denial, permit))
+    .filter((permit) => sparesInFiles(workspace, denial, permit))
     .flatMap((permit) => patternOfConnection(wordsOfAccess(table, permit)) ?? [])
 }
 

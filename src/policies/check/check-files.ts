@@ -20,6 +20,7 @@ import {
 } from './check-ends'
 import { checkGuarantees } from './check-guarantees'
 import { conflictsOfInheritedRules } from './check-inherited-rules'
+import { doubtsOfOpenEnds } from './check-open-ends'
 import { checkOtherEnds } from './check-other-ends'
 import { checkOtherPolicies, doubtsOfOtherPolicies } from './check-other-policies'
 import { checkRenamed } from './check-renamed'
@@ -71,7 +72,7 @@ function namespacesOfClaim(workspace: Workspace, claim: FilesClaim): readonly st
 function checkDirectory(
   files: CheckedFiles,
   namespaces: readonly string[],
-  { added = [], denied = [] }: Extract<FilesClaim, { readonly kind: 'directory' }>,
+  { added = [], denied = [], namespaces: claimed }: Extract<FilesClaim, { readonly kind: 'directory' }>,
 ): readonly Partial<CheckResults>[] {
   const { workspace } = files
   const compared = compareSource(workspace, '', namespaces)
@@ -97,6 +98,7 @@ function checkDirectory(
     checkEndsOfLines(files, namespaces),
     ...ofOutsideClients.map((pattern) => ({ conflicts: checkWaysOfAllowed(files, pattern).conflicts ?? [] })),
     checkDenials(files, namespaces),
+    { doubts: claimed === undefined ? doubtsOfOpenEnds(files) : [] },
     checkRenamed(files, namespaces),
     { notes: findIdleLines(files, namespaces) },
     { conflicts: conflictsOfAcceptances(workspace, namespaces) },

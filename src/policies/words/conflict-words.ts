@@ -169,6 +169,11 @@ export function wordDoubt(doubt: LineDoubt): readonly string[] {
       settlingAdvice,
     ]
   const { conflict } = doubt
+  if (conflict.kind === 'ends-open')
+    return [
+      `No policy of this directory isolates the client or the server of ${conflict.connection.join(' → ')}, so nothing here blocks it.`,
+      'Close one end with portolan policy compile --close NAMESPACE. If its policies are elsewhere, add the cluster with --context.',
+    ]
   if (conflict.kind === 'still-works')
     return [
       `${conflict.example.join(' may be able to call ')} by ${conflict.way}, which depends on the datapath.`,
