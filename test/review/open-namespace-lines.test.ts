@@ -29,7 +29,7 @@ describe('beside a handwritten policy for one workload', () => {
     expect((await shop.allow('tools/*', 'shop/api:8080', ...objects)).code).toBe(0)
     const { code } = await shop.block('tools/box', 'shop/api', ...objects)
     expect([code, await shop.works('tools/box', 'shop/api:8080')]).toEqual([1, true])
-    expect((await shop.compile('--check')).code).toBe(1)
+    expect(await shop.compile('--check')).toMatchObject({ code: 1, out: expect.stringContaining('shop/api:*') })
   })
 
   test('policy remove leaves no empty policy, which would outlast the handwritten one', async () => {

@@ -10,12 +10,14 @@ import type {
   RuleAdmits,
   RulesDiffer,
   StillWorks,
+  TypedConnection,
   WayFails,
   WrongEnd,
 } from '#policies/check/verdict'
 import type { FilesConflict } from '#policies/items/codes/files-conflict'
 import type { FilesUnchecked } from '#policies/items/codes/files-unchecked'
 import { decisionsFile } from '#policies/store/decisions'
+import { shownTitleOf } from '#policies/store/shown-title'
 import { type CodeWords, fix, why } from './layout'
 import { renameFlag } from './lifecycle-words'
 import { firstLines } from './phrases'
@@ -50,11 +52,11 @@ export function wordConflict(conflict: LineConflict): readonly string[] {
       ]
     case 'successor-lacks':
       return [
-        `${conflict.line} allows ${conflict.connection.join(' → ')}, but ${conflict.former} was renamed to ${conflict.successor}, which lacks that line.`,
+        `${conflict.line} allows ${wordTitle(conflict.connection)}, but ${conflict.former} was renamed to ${conflict.successor}, which lacks that line.`,
       ]
     case 'rule-stays':
       return [
-        `No line has ${conflict.connection.join(' → ')} any more, but ${conflict.policy} still admits it.`,
+        `No line has ${wordTitle(conflict.connection)} any more, but ${conflict.policy} still admits it.`,
         `To close it, delete the rule at ${conflict.place} and the accept line at ${conflict.acceptance}.`,
       ]
     default:
@@ -87,7 +89,7 @@ export function wordDifferences(differences: Omit<RulesDiffer, 'kind' | 'namespa
 }
 
 function wordConnection(conflict: ConnectionConflict): string {
-  const title = conflict.connection.join(' → ')
+  const title = wordTitle(conflict.connection)
   switch (conflict.kind) {
     case 'end-denies':
       return conflict.line === undefined
@@ -111,7 +113,7 @@ function wordConnection(conflict: ConnectionConflict): string {
 }
 
 function wordDirectCall({ connection, example, policies = [] }: StillWorks): string {
-  const [title, call] = [connection.join(' → '), example.join(' → ')]
+  const [title, call] = [wordTitle(connection), example.join(' → ')]
   const isWhole = title === call || title.startsWith(`${call}:`)
   const subject = policies.length === 0 ? 'The policies' : joinWithLimit(policies, 3)
   const admitted = isWhole ? title : `${call}, which is a part of ${title}`
@@ -123,7 +125,7 @@ export function wordAdmittingRule(
   { connection, policy, place, line, isCertain }: RuleAdmits,
   isDenied: boolean,
 ): string {
-  const admits = `${isCertain ? 'admits' : 'may admit'} ${connection.join(' → ')}`
+  const admits = `${isCertain ? 'admits' : 'may admit'} ${wordTitle(connection)}`
   return line === undefined
     ? `${policy} ${admits}${isDenied ? ', which a line denies' : ''}. Narrow its rule at ${place}.`
     : `The line at ${line} ${admits}. Delete it, or replace it with narrower lines.`
@@ -147,7 +149,7 @@ export function wordFailingWay({ connection, way, direction, isOutside, keepsSou
   const repair = isOutside
     ? `${keepsSource ? '' : 'Set externalTrafficPolicy: Local in the Service, which keeps the address of the client. '}A line for nodes would admit every client that they forward.`
     : 'Call the Service by its name instead.'
-  return `${connection.join(' → ')} fails by ${way}, because ${hidden}. ${repair}`
+  return `${wordTitle(connection)} fails by ${way}, because ${hidden}. ${repair}`
 }
 
 export const settlingAdvice = "To check that, add the cluster's objects with --from or --context."
@@ -165,13 +167,13 @@ export function wordDoubt(doubt: LineDoubt): readonly string[] {
   }
   if (doubt.kind === 'unevaluated')
     return [
-      `${joinWithLimit(doubt.policies, 3)} can decide ${doubt.connection.join(' → ')}, whatever the lines say.`,
+      `${joinWithLimit(doubt.policies, 3)} can decide ${wordTitle(doubt.connection)}, whatever the lines say.`,
       settlingAdvice,
     ]
   const { conflict } = doubt
   if (conflict.kind === 'ends-open')
     return [
-      `No policy of this directory isolates the client or the server of ${conflict.connection.join(' → ')}, so nothing here blocks it.`,
+      `No policy of this directory isolates the client or the server of ${wordTitle(conflict.connection)}, so nothing here blocks it.`,
       'Close one end with portolan policy compile --close NAMESPACE. If its policies are elsewhere, add the cluster with --context.',
     ]
   if (conflict.kind === 'still-works')
@@ -193,4 +195,8 @@ function wordUnchecked({
   return subject === 'mesh'
     ? `The cluster has a service mesh, so ${server} may also need a rule for its tunnel port.`
     : `This network plugin needs the selector of the Service in front of ${server}, which may be another.`
+}
+
+function wordTitle(connection: TypedConnection): string {
+  return shownTitleOf(connection.join(' → '))
 }
