@@ -138,11 +138,13 @@ function editedFilesOf({ store, review }: ApplySetting, namespace: string): Open
 function onlyAdds(review: ClusterReview, namespace: string): boolean {
   const { assessment, assumed, items } = review.outcome
   if (!isJudged(review, namespace)) return keepsAllAccess(viewOf(assessment, namespace))
-  return (
-    !assumed.has(namespace) &&
-    !items.some((item) => item.namespace === namespace && item.kind === 'open' && item.parts.length > 0) &&
-    isOnlyAddition(viewOf(assessment, namespace))
+  // The item of a guarantee is listed under one namespace, and its rules can be in another.
+  const hasOpenRule = items.some(
+    (item) =>
+      item.kind === 'open' &&
+      item.parts.some(({ policy }) => [item.namespace, policy.source.object.namespace].includes(namespace)),
   )
+  return !assumed.has(namespace) && !hasOpenRule && isOnlyAddition(viewOf(assessment, namespace))
 }
 
 function stepOf(setting: ApplySetting, step: DueStep & { readonly report: NamespaceReport }): readonly ApplyStep[] {
