@@ -9,6 +9,8 @@ import type { LineConflict } from '#policies/check/verdict'
 import { namespacesOfConflict } from '#policies/check/verdict'
 import { conflictItems } from '#policies/items/codes/files-conflict'
 import { uncheckedItems } from '#policies/items/codes/files-unchecked'
+import type { ListedItem } from '#policies/items/item'
+import type { Situation } from '#policies/items/list-items'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { hasStoredLines, storeOf } from '#policies/store/workspace'
@@ -29,13 +31,14 @@ export function rejectBrokenInput(given: Workspace, setting: CheckSetting): void
 /** `given` has the files before the decisions. */
 export function withCheck(given: Workspace, setting: CheckSetting, outcome: Outcome): Outcome {
   const ofAbsent = setting.namespace === undefined ? conflictsOfAbsent(given, setting) : []
-  const { assessment, edited, items } = outcome
+  const { assessment, edited } = outcome
   const claimed = claimedIn(edited.workspace, setting)
   if (claimed.length + ofAbsent.length === 0) return outcome
   const claim = { kind: 'directory', namespaces: claimed } as const
   const { conflicts, doubts } = checkFiles(edited.workspace, claim, objectFactsOf(assessment))
   const namespaces = claimed.length > 0 ? claimed : [...given.keys()]
   const hasRunningObjects = assessment.context.hasObjects && isRunningCluster(assessment)
+  const items = outcome.items.map((item) => withConflictOfPattern(item, conflicts))
   const ofConflicts = conflictItems(distinctValues([...conflicts, ...ofAbsent]), namespaces, items)
   return {
     ...outcome,
@@ -43,6 +46,23 @@ export function withCheck(given: Workspace, setting: CheckSetting, outcome: Outc
       ...foldUncompiled(assessment.decisions, items, ofConflicts),
       ...uncheckedItems(doubts, namespaces, hasRunningObjects),
     ],
+  }
+}
+
+/** No rule is written for a workload that is gone. So if one end denies its line, only the removal of that line repairs the files. */
+function withConflictOfPattern(item: ListedItem<Situation>, conflicts: readonly LineConflict[]): ListedItem<Situation> {
+  const { situation, choices } = item
+  const isDenied =
+    situation.kind === 'pattern-unmatched' &&
+    situation.verb === 'allow' &&
+    situation.isMissing &&
+    conflicts.some((one) => one.kind === 'end-denies' && one.connection.join(' -> ') === situation.pattern)
+  if (!isDenied) return item
+  return {
+    ...item,
+    kind: 'denied',
+    section: 'question',
+    choices: choices.map((one) => ({ ...one, isSuggested: true })),
   }
 }
 

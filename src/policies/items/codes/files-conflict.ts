@@ -11,7 +11,7 @@ export type FilesConflict = { readonly kind: 'files-conflict'; readonly conflict
 
 /** The items that can report the same fault, with its evidence and its choices. */
 const fullerCodes: Partial<Record<LineConflict['kind'], readonly string[]>> = {
-  'end-denies': ['pattern-denied', 'connection-denied'],
+  'end-denies': ['pattern-denied', 'pattern-unmatched', 'connection-denied'],
   'labels-differ': ['pattern-denied', 'connection-denied'],
   'dns-differs': ['connection-denied'],
   'rule-admits': ['connection-admitted'],
