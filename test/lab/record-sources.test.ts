@@ -124,7 +124,7 @@ describeLab('a cluster without the shop', () => {
     const containers = [{ name: 'relay', image: 'none', ports: [{ name: 'grpc', containerPort: 4245 }] }]
     const pod = await lab.addPod({ namespace: 'kube-system', name: 'hubble-relay', labels, spec: { containers } })
     pod.spawn([process.execPath, '-e', forwardToSocket, `${directory}/socket`])
-    const stringData = { 'root.pem': tls.authority, 'tls.crt': tls.clientCertificate, 'tls.key': tls.clientKey }
+    const stringData = { 'ca.crt': tls.authority, 'tls.crt': tls.clientCertificate, 'tls.key': tls.clientKey }
     const named = (name: string) => ({ apiVersion: 'v1', metadata: { namespace: 'kube-system', name } })
     await lab.apply([
       { ...named('hubble-relay-client-certs'), kind: 'Secret', stringData },
