@@ -145,9 +145,10 @@ test('a connection that a guarantee forbids can become an exception, which goes 
 })
 
 test('a stated connection is removed with its reason, also on every port or through its wider line', async () => {
-  const { run, openAccess, read } = await closedShop()
+  const { directory, run, openAccess, read } = await closedShop()
   await run('allow', 'shop/backup', 'shop/api:*')
-  await run('allow', 'edge/*', 'shop/api:9000')
+  // The server does not declare that port.
+  expect((await runWords(['policy', 'allow', 'edge/*', 'shop/api:9000', directory])).code).toBe(3)
   const page = await openAccess('shop/api')
   await button(page, 'Remove shop/backup → shop/api').click()
   await page.getByLabel('Reason (optional)').fill('the job has moved')
