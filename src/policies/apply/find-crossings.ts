@@ -3,6 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { memoize, once } from '#base/memoize'
 import { allConnectionsLabel } from '#network/policy/connection-text'
+import { labelsOfNamespace } from '#network/policy/matrix/exposure'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import type { Labels } from '#objects/model/meta'
@@ -13,9 +14,10 @@ import { accessOf } from '#policies/access/access-of'
 import { printAccessPorts } from '#policies/access/access-text'
 import { beyond, containsEnd } from '#policies/access/beyond'
 import { sharesAddresses } from '#policies/access/overlap'
+import { oppositeOf } from '#policies/assessment/baselines'
 import type { CrossedPair } from './compare-access'
 import { findUncovered, intersectPodAccess, type PodAccess } from './find-uncovered'
-import { editablePolicyOf, isolatedIn, isolatedNamespaces, labelsOfNamespace } from './policy-effect'
+import { editablePolicyOf, isolatedIn, isolatedNamespaces } from './policy-effect'
 import type { PolicyObject } from './policy-object'
 
 export type PolicyVersions = {
@@ -32,7 +34,7 @@ export type PolicyVersions = {
  */
 export function* findCrossings(versions: PolicyVersions, closing: Direction): Generator<CrossedPair, undefined> {
   const { cluster, before, after } = versions
-  const opening = otherDirection(closing)
+  const opening = oppositeOf(closing)
   // A crossed connection has none of these rules. So a line with its rule at both ends needs no search.
   const covered = once(() =>
     [...rulesOf(after, closing), ...rulesOf(before, opening)].map((rule) => ({ ...rule, direction: undefined })),
@@ -58,10 +60,6 @@ export function* findCrossings(versions: PolicyVersions, closing: Direction): Ge
         openingNamespace,
       }
     }
-}
-
-export function otherDirection(direction: Direction): Direction {
-  return direction === 'egress' ? 'ingress' : 'egress'
 }
 
 /** What the pods of one namespace allow in one version, and deny in the other: the `parts`, without the `allowed`. */

@@ -2,10 +2,10 @@
 
 import type { Context } from '#diagnosis/context/context'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { oppositeOf } from '#policies/assessment/baselines'
 import { trialLabel, untilAnnotation } from '#policies/trial/trial-marks'
 import { allowFreePods, copyPolicies, isOnTrial, withDate } from './build-bridge'
 import type { Differences, PlannedChange } from './compare-with-files'
-import { otherDirection } from './find-crossings'
 import { needsCopy, orderChanges } from './order-changes'
 import type { Owner } from './ownership'
 import { allowsEverything, effectOf, type RuleEffect } from './policy-effect'
@@ -77,7 +77,7 @@ export function planStepsByDirection(setting: StepSetting, closing: Direction): 
   const halves = allowing.map((change): Readonly<Partial<Record<'closing' | 'opening', PlannedChange>>> => {
     const { before, after } = change
     if (!isClosing(before) && !isClosing(after)) return { opening: change }
-    const between = after && withoutRules(after, otherDirection(closing))
+    const between = after && withoutRules(after, oppositeOf(closing))
     if (between === after) return { closing: change }
     return { closing: { ...change, after: between }, opening: { ...change, before: between } }
   })

@@ -1,14 +1,14 @@
 /** What one policy does on its own: whether it allows or denies, and which pods it isolates. */
 
 import { memoize } from '#base/memoize'
+import { labelsOfNamespace } from '#network/policy/matrix/exposure'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { CiliumPolicy, CiliumSpec } from '#objects/model/cilium-policy'
 import type { Cluster } from '#objects/model/cluster'
-import type { Labels } from '#objects/model/meta'
 import type { NetworkPolicy } from '#objects/model/network-policy'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import type { TierPolicy } from '#objects/model/tier-policy'
-import { directions, namespaceNameLabel, namespaceOfEnd, podsIn, type SelectedPods } from '#policies/access/access'
+import { directions, namespaceOfEnd, podsIn, type SelectedPods } from '#policies/access/access'
 import { directionsOfPolicy, type EditablePolicy, endOfCiliumSelector } from '#policies/access/access-of'
 import type { PolicyObject } from './policy-object'
 
@@ -77,10 +77,6 @@ export function isolatedIn(
     .flatMap((policy) => isolationsOf(policy))
     .filter((isolation) => isolation.direction === direction && matchesSelector(isolation.pods.namespaces, labels))
     .map(({ pods }) => pods.pods)
-}
-
-export function labelsOfNamespace(cluster: Cluster, namespace: string): Labels {
-  return { ...cluster.namespaces.get(namespace)?.meta.labels, [namespaceNameLabel]: namespace }
 }
 
 /** The namespaces in which these policies can isolate pods. */

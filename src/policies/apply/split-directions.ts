@@ -4,6 +4,7 @@ import { type JsonRecord, recordOf, recordsIn } from '#base/json'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { directions } from '#policies/access/access'
 import { accessOf } from '#policies/access/access-of'
+import { policyTypeOf } from '#policies/reconcile/edit-policy'
 import { editablePolicyOf, isolationsOf } from './policy-effect'
 import { type PolicyObject, policyObjectsOf } from './policy-object'
 
@@ -21,7 +22,7 @@ export function splitDirections(policy: PolicyObject): readonly PolicyObject[] {
     editSpecs(policy, ({ ingress, egress, ...shared }) => {
       const rules = { ingress, egress }[direction]
       if (isOfCilium(policy)) return recordsIn(rules).length === 0 ? undefined : { ...shared, [direction]: rules }
-      const policyTypes = [policyTypeOf(direction)]
+      const policyTypes = [policyTypeOf[direction]]
       return { ...shared, policyTypes, ...(rules !== undefined && { [direction]: rules }) }
     }),
   )
@@ -33,7 +34,7 @@ export function withoutRules(policy: PolicyObject, direction: Direction): Policy
   const [emptied = policy] = editSpecs(policy, (spec) => {
     const { [direction]: rules, ...others } = spec
     if (isOfCilium(policy)) return recordsIn(rules).length === 0 ? spec : { ...others, [direction]: [{}] }
-    return { ...others, policyTypes: directionsOf(policy).map(policyTypeOf) }
+    return { ...others, policyTypes: directionsOf(policy).map((one) => policyTypeOf[one]) }
   })
   return emptied
 }
@@ -44,8 +45,6 @@ function hasRules(policy: PolicyObject, direction: Direction): boolean {
 }
 
 const isOfCilium = ({ parsed }: PolicyObject): boolean => parsed?.map === 'ciliumPolicies'
-
-const policyTypeOf = (direction: Direction): string => (direction === 'ingress' ? 'Ingress' : 'Egress')
 
 function editSpecs(
   { manifest }: PolicyObject,

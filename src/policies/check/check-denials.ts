@@ -71,12 +71,15 @@ export function checkBlocked(files: CheckedFiles, pattern: Pattern): Partial<Che
 
 /** Returns the rules through which a part of a pattern passes, whichever line has them. */
 export function leaksOfPattern(workspace: Workspace, pattern: Pattern): readonly Leak[] {
-  return denialsOfPattern(workspace, pattern).flatMap((denial) =>
-    accessIn(denial).flatMap((access) => findLeaks(workspace, access, () => false)),
-  )
+  return accessOfPattern(workspace, pattern).flatMap((access) => findLeaks(workspace, access, () => false))
 }
 
-export function denialsOfPattern(workspace: Workspace, pattern: Pattern): readonly AccessLine[] {
+/** Returns the selectors of a pattern, as the `workload` lines give them. */
+export function accessOfPattern(workspace: Workspace, pattern: Pattern): readonly Access[] {
+  return denialsOfPattern(workspace, pattern).flatMap(accessIn)
+}
+
+function denialsOfPattern(workspace: Workspace, pattern: Pattern): readonly AccessLine[] {
   const [home] = compiledNamespacesOf(workspace, (name) =>
     podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, name)),
   )
@@ -215,7 +218,7 @@ function spares(denial: AccessLine, permit: Permit): boolean {
 function sparesInFiles(workspace: Workspace, denial: AccessLine, permit: Permit): boolean {
   if (!spares(denial, permit)) return false
   const stated = permit.facts.by === 'pattern' ? patternWithId(knownDecisions(workspace), permit.facts.id) : undefined
-  const named = stated === undefined ? [] : denialsOfPattern(workspace, stated.pattern).flatMap(accessIn)
+  const named = stated === undefined ? [] : accessOfPattern(workspace, stated.pattern)
   const holes = accessIn(denial)
   return named.every((access) =>
     holes.some((hole) =>

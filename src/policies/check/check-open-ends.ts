@@ -1,12 +1,12 @@
 /** A denial or a guarantee needs a policy at one of its ends. Without any, no rule admits it, and it is open all the same. */
 
-import { accessIn, namespaceOfEnd } from '#policies/access/access'
+import { namespaceOfEnd } from '#policies/access/access'
 import type { Pattern } from '#policies/patterns/pattern'
 import { ownFilesOf, parseAccessOf, parseDecisionsOf } from '#policies/store/decision-store'
 import { patternsOfRow } from '#policies/store/lines/row'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
-import { denialsOfPattern } from './check-denials'
+import { accessOfPattern } from './check-denials'
 import { findLeaks } from './find-leaks'
 import type { CheckedFiles } from './known-ends'
 import type { LineDoubt } from './verdict'
@@ -38,8 +38,7 @@ function forbiddenPatternsOf(workspace: Workspace): readonly Pattern[] {
 function hasNoPolicies(workspace: Workspace, pattern: Pattern): boolean {
   const isUnread = (namespace: string | undefined): boolean =>
     namespace !== undefined && (!workspace.has(namespace) || policiesInFiles(workspace, namespace).length === 0)
-  return denialsOfPattern(workspace, pattern)
-    .flatMap(accessIn)
+  return accessOfPattern(workspace, pattern)
     .filter(({ client, server }) => [client, server].map(namespaceOfEnd).some(isUnread))
     .some((access) => findLeaks(workspace, access, () => false).some(({ rules }) => rules.length === 0))
 }

@@ -4,7 +4,7 @@ import { matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Access, AccessEnd } from '#policies/access/access'
-import { accessIn, blocksOf, directions, namespaceOfEnd, peerSideOf, subjectSideOf } from '#policies/access/access'
+import { blocksOf, directions, namespaceOfEnd, peerSideOf, subjectSideOf } from '#policies/access/access'
 import { accessSides } from '#policies/access/access-line'
 import { accessOf } from '#policies/access/access-of'
 import { containsEnd, within } from '#policies/access/beyond'
@@ -17,7 +17,7 @@ import { deniesByDefault } from '#policies/store/lines/namespace-line'
 import { relateEnds, wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
-import { accessOfDenial, denialsOfPattern, denialsWithEndIn } from './check-denials'
+import { accessOfDenial, accessOfPattern, denialsWithEndIn } from './check-denials'
 import { conflictsOfCuts } from './check-stated'
 import { closesAlone, portsOfTunnels } from './find-leaks'
 import type { CheckedFiles } from './known-ends'
@@ -41,7 +41,7 @@ export function doubtsOfOtherPolicies(
     podEndsOf(pattern).map(({ namespace }) => namespace),
   )
   if (others.length === 0 || objects?.knowsEnds(pattern)) return []
-  const access = denialsOfPattern(workspace, pattern).flatMap(accessIn)
+  const access = accessOfPattern(workspace, pattern)
   const rivalsOf = claimed === 'allowed' ? rivalsOfAllowed : rivalsOfBlocked
   // Without the selectors of its ends, each of the policies can have it.
   const rivals = access.length === 0 ? others : access.flatMap((one) => rivalsOf(workspace, one, others))

@@ -3,13 +3,13 @@
 import { distinctValues } from '#base/distinct-values'
 import { matchesGlob } from '#base/glob'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { accessIn, directions, subjectSideOf } from '#policies/access/access'
+import { directions, subjectSideOf } from '#policies/access/access'
 import type { Pattern, PatternEnd, PodsEnd } from '#policies/patterns/pattern'
 import { isPods, podEndsOf } from '#policies/patterns/pattern'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { deniesByDefault } from '#policies/store/lines/namespace-line'
 import type { Workspace } from '#policies/store/workspace'
-import { denialsOfPattern } from './check-denials'
+import { accessOfPattern } from './check-denials'
 import { closesAlone } from './find-leaks'
 import type { BrokenObject, CheckedFiles } from './known-ends'
 import type { FilesClaim, UnreadObject } from './verdict'
@@ -105,7 +105,7 @@ function policiesThatMayAdmit(
 ): readonly BrokenObject[] {
   const policies = directions.flatMap((direction) => policiesAt(pattern, direction, broken))
   if (policies.length === 0) return []
-  const denied = denialsOfPattern(workspace, pattern).flatMap(accessIn)
+  const denied = accessOfPattern(workspace, pattern)
   const isClosed = directions
     .filter((direction) => policiesAt(pattern, direction, broken).length === 0)
     .some((direction) => denied.length > 0 && denied.every((access) => closesAlone(workspace, access, direction)))
