@@ -193,9 +193,10 @@ test('--allow usual skips a call that was denied while its Service was not in th
   })
 })
 
-test('the denial of the public clients promises no block while a rule admits one of them', async () => {
-  const { review, read, write } = statedCluster(sketch)
-  const inbound = JSON.parse(read('flows.jsonl').split('\n')[1])
+/** Returns the shop with nine public clients, the first of which is 81.2.69.1. */
+function visitedShop() {
+  const shop = statedCluster(sketch)
+  const inbound = JSON.parse(shop.read('flows.jsonl').split('\n')[1])
   const visits = [1, 2, 3, 4, 5, 6, 7, 8, 9].map((day) => {
     const time = `2026-11-0${day}T05:00:00Z`
     return JSON.stringify({
@@ -205,18 +206,34 @@ test('the denial of the public clients promises no block while a rule admits one
       peer: { kind: null, address: `8${day}.2.69.1`, port: 0 },
     })
   })
-  write('flows.jsonl', `${read('flows.jsonl')}${visits.join('\n')}\n`)
-  const effect = async () => {
-    const { items } = await review('--start', 'all')
+  shop.write('flows.jsonl', `${shop.read('flows.jsonl')}${visits.join('\n')}\n`)
+  const denial = async () => {
+    const { items } = await shop.review('--start', 'all')
     return items.find(({ title }) => title.startsWith('public clients')).choices.find(({ verb }) => verb === 'deny')
-      .effect.kind
   }
-  expect(await effect()).toBe('block-connections')
-  write(
-    'policies/shop/partner.yaml',
-    '{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: shop, name: partner}, spec: {podSelector: {}, ingress: [{from: [{ipBlock: {cidr: 81.2.0.0/16}}]}]}}',
-  )
-  expect(await effect()).toBe('mark-unwanted')
+  const admitPartner = (podSelector: string, ports: string) =>
+    shop.write(
+      'policies/shop/partner.yaml',
+      `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: shop, name: partner}, spec: {podSelector: ${podSelector}, ingress: [{from: [{ipBlock: {cidr: 81.2.0.0/16}}], ports: ${ports}}]}}`,
+    )
+  return { ...shop, denial, admitPartner }
+}
+
+test('the denial of the public clients promises no block while a rule admits one of them', async () => {
+  const { denial, admitPartner } = visitedShop()
+  expect((await denial()).effect.kind).toBe('block-connections')
+  admitPartner('{}', '[]')
+  expect(await denial()).toMatchObject({ effect: { kind: 'mark-unwanted' }, risks: [] })
+})
+
+test('the denial of the public clients names the one whose handwritten rule it deletes', async () => {
+  const { denial, admitPartner, review, read } = visitedShop()
+  admitPartner('{matchLabels: {app: api}}', '[{port: 8080}]')
+  const { effect, risks, args } = await denial()
+  expect(effect.kind).toBe('block-connections')
+  expect(risks).toContainEqual({ kind: 'cuts-others', connections: ['81.2.69.1 → shop/api:8080'] })
+  await review('--start', 'all', ...args)
+  expect(read('policies/shop/partner.yaml')).not.toContain('81.2.0.0/16')
 })
 
 test('the decisions of two branches about different clients merge', async () => {

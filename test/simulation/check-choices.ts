@@ -158,6 +158,13 @@ function checkPromise(session: Session, { item, choice }: Decision, all: readonl
       claim,
       subjects.find((one) => allows(one) && !others.some((other) => mayOpen(other, one))),
     )
+  refute(
+    'announced-cut-works',
+    claim,
+    session.probes.find(
+      (one) => isAnnouncedCut(choice, one) && allows(one) && !others.some((other) => mayOpen(other, one)),
+    ),
+  )
 }
 
 /** The probes that the patterns in the `admits` of a choice have. */
@@ -252,7 +259,20 @@ function mayClose(session: Session, { item, choice }: Decision, probe: Connectio
     choice.risks.some(({ kind }) => kind === 'narrows-group') &&
     !attempts.some((one) => one.client.id === client.id && one.server.id === server.id && one.port === port)
   const ofMembers = hasFuturePod || isAnnounced ? forEachMember(session, groupsOf(session.review), probe) : []
-  return [probe, ...alike, ...ofMembers].some((connection) => hasConnection(item, connection))
+  return [probe, ...alike, ...ofMembers].some(
+    (connection) => hasConnection(item, connection) || isAnnouncedCut(choice, connection),
+  )
+}
+
+/** Whether a denial names the connection among the others that it cuts. Those must then fail. */
+function isAnnouncedCut({ verb, risks }: Choice, connection: Connection): boolean {
+  if (verb !== 'deny') return false
+  return risks
+    .flatMap(({ kind, connections }) => (kind === 'cuts-others' ? connections : []))
+    .some((title) => {
+      const [, source, destination, port, protocol = 'TCP'] = /^(.+) → (.+):(\d+)(?:\/(\w+))?$/.exec(title) ?? []
+      return isNamedBy({ source, destination, port: Number(port), protocol }, connection)
+    })
 }
 
 /** Notes what the user now expects to fail, and what READY no longer promises. */
@@ -261,7 +281,7 @@ function remember(session: Session, { item, choice }: Decision): void {
   const isListed: Allows = (connection) => hasConnection(item, connection)
   if (item.code === 'baseline-offered' && verb === 'deny') return
   if (verb === 'deny' || (effect.kind === 'accept' && item.code === 'connection-unknown'))
-    session.givenUp.push(isListed)
+    session.givenUp.push((connection) => isListed(connection) || isAnnouncedCut(choice, connection))
   const removedOn = session.day
   // Whoever removes an unused rule although its item names the setting has given up that call, until it is recorded again.
   if (item.code === 'rule-unused' && verb === 'remove' && item.facts.some(({ kind }) => kind === 'declared'))

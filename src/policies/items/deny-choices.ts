@@ -1,17 +1,22 @@
 /** The choice that blocks the connections of an item, with what it leaves open and what else it cuts. */
 
 import { distinctValues } from '#base/distinct-values'
-import type { Assessed } from '#policies/assessment/namespace-view'
+import { type Assessed, viewOfPolicy } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isAllowedById } from '#policies/decisions/decided-needs'
-import { isInSet, setOfNeed } from '#policies/decisions/denied-sets'
+import { accessOfSet, isInSet, setOfNeed } from '#policies/decisions/denied-sets'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { hasWorked, isGuessed, isPrediction, keyOfNeed, type Need, needTitle } from '#policies/needs/need'
 import type { Blocked } from '#policies/standing/blocked'
+import type { DecidedConnection } from '#policies/store/decisions'
 import { blocking, type Choice, choice, type Risk } from './choices'
+import { closesOneEnd, partsInSet } from './closable-parts'
 import type { Grouped } from './group-needs'
+import type { RulePart } from './item'
 import { risksOfDenial } from './neighbor-servers'
+import { accessOfParts } from './part-access'
+import { partsAdmitting } from './rule-parts'
 import { deniedNamespaceOf } from './sets-of-item'
 import { callsMetadataServer, recordedProxiesOf } from './special-peers'
 
@@ -29,17 +34,16 @@ export function denyChoices(assessed: Assessed, group: Grouped, traits: DenialTr
   const hasRule = (need: Need): boolean => allowedLinesOfNeed(assessed, need).some(({ hasNoRule }) => !hasNoRule)
   const staying = inside.filter((need) => isAllowedById(assessed, need)).map(needTitle)
   const others = inside.filter((need) => !isAllowedById(assessed, need))
-  if (
-    !isScan &&
-    (needs.some(keepsWorking) ||
-      others.some((need) => need.target.kind !== 'name' && !hasRule(need) && !isOfPattern(assessed, need)))
-  )
-    return [choice('deny', { kind: 'mark-unwanted' })]
-  const cut = others.filter(hasRule).map(needTitle)
+  const cut = others.filter((need) => hasRule(need) || losesHandwrittenRules(assessed, group, need))
+  const ofCut: readonly Risk[] = cut.length === 0 ? [] : [{ kind: 'cuts-others', connections: cut.map(needTitle) }]
+  const outlastsDenial = (need: Need): boolean =>
+    need.target.kind !== 'name' && !cut.includes(need) && !isOfPattern(assessed, need)
+  if (!isScan && (needs.some(keepsWorking) || others.some(outlastsDenial)))
+    return [{ ...choice('deny', { kind: 'mark-unwanted' }), risks: ofCut }]
   const risks: readonly Risk[] = [
     ...risksOfDenial(assessed, needs),
     ...(staying.length === 0 ? [] : [{ kind: 'stays-open', connections: staying } as const]),
-    ...(cut.length === 0 ? [] : [{ kind: 'cuts-others', connections: cut } as const]),
+    ...ofCut,
   ]
   const proxies = needs.length === 1 ? recordedProxiesOf(assessed, needs[0]) : []
   if (proxies.length > 0)
@@ -51,9 +55,25 @@ export function denyChoices(assessed: Assessed, group: Grouped, traits: DenialTr
   return [{ ...blocking(traits.isWide ? 1 : needs.length, isBlocked), risks, isSuggested }]
 }
 
+function setsOfGroup({ needs, widening }: Grouped): readonly DecidedConnection[] {
+  return distinctValues(needs.flatMap((need) => setOfNeed(need, widening) ?? []))
+}
+
+/** True if the denial of a group's sets edits every rule that admits a need at one end, because those lie inside a set. */
+function losesHandwrittenRules(view: Assessed, group: Grouped, need: Need): boolean {
+  const sets = setsOfGroup(group).flatMap((set) => accessOfSet(view, set) ?? [])
+  const parts = partsAdmitting(view, [need])
+  const isEdited = (part: RulePart): boolean => {
+    const rules = accessOfParts(view.workspace, [part])
+    return sets.some((set) => partsInSet(viewOfPolicy(view, part.policy), rules, set, []).length > 0)
+  }
+  return closesOneEnd(parts, parts.filter(isEdited))
+}
+
 /** Returns the other allowed needs inside the sets of a group, or inside the namespace that stands for its server. */
-function allowedInsideDenial(view: Assessed, { needs, widening }: Grouped): readonly Need[] {
-  const sets = distinctValues(needs.flatMap((need) => setOfNeed(need, widening) ?? []))
+function allowedInsideDenial(view: Assessed, group: Grouped): readonly Need[] {
+  const { needs } = group
+  const sets = setsOfGroup(group)
   const ofNamespaces = needs.filter((need) => deniedNamespaceOf(view, need) !== undefined)
   if (sets.length + ofNamespaces.length === 0) return []
   const isInNamespace = (need: Need, wide: Need): boolean =>
