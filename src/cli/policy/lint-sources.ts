@@ -10,6 +10,6 @@ import { namesObjects } from './names-objects'
 export async function lintSourcesOf(directory: string, flags: ContextFlags): Promise<readonly string[]> {
   if (namesObjects(flags) || !isDirectory(directory)) return [...(flags.from ?? []), directory]
   const { charts, download, values } = flags
-  const { store } = await openEntryDirectory(directory, { charts, download, values })
+  const { store } = await openEntryDirectory(directory, { charts, download, values, mayBePart: true })
   return [findManifests(store.repository) ?? directory]
 }

@@ -56,7 +56,7 @@ export async function runLines(
   const isOther = ends && ((namespace: string): boolean => !ends.some((end) => matchesGlob(end, namespace)))
   // The command reads the manifests for the policies, for the objects, and for the proof of its edit.
   const parse = createPolicyParser(() => true, isOther)
-  const reading = { charts, download, values, parse, snapshots: await snapshotsAmong(flags.from) }
+  const reading = { charts, download, values, parse, ends, snapshots: await snapshotsAmong(flags.from) }
   tuneCompilerForRepository(directory)
   const { today, commandOf, compileCommand } = settingOfDirectory(directory)
   const decide = async (): Promise<LinesOutcome & OpenedLines> => {

@@ -71,7 +71,7 @@ export function namespacesOfRow({ row }: Pick<StoredRow, 'row'>): readonly strin
     .map(({ pattern, end }) => (pattern && isPods(pattern) ? pattern.namespace : ((end && namespaceOfEnd(end)) ?? '*')))
 }
 
-function hasRow(file: StoredFile, { row, patterns, lines }: StoredRow): boolean {
+export function hasRow(file: StoredFile, { row, patterns, lines }: StoredRow): boolean {
   const ids = new Set([...patterns, ...lines].map(({ id }) => id))
   return parseAccessOf(file).rows.some(
     (other) =>

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { decodeEditable } from '#base/decode-bytes'
 import { badArgument, undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
-import { memoize } from '#base/memoize'
+import { memoize, once } from '#base/memoize'
 import { directoryOf } from '#policies/files/plain-home'
 import type { StoredFile, StoreEntry } from '#policies/store/decision-store'
 import { parseAccessOf, parseDecisionsOf } from '#policies/store/decision-store'
@@ -24,6 +24,7 @@ import { isDirectory } from '../optional-files'
 import { isExactFile } from '../path-spelling'
 import { rejectUnreachable } from '../policy-directory'
 import { type Boundary, isWithin } from '../repository/boundary'
+import { isSideline } from '../repository/find-units'
 import { isUntrusted, parentsOf } from './find-root'
 import type { GroupedRepository } from './group-pieces'
 import { isFile, type Piece } from './trace-policies'
@@ -40,6 +41,10 @@ export type DecisionsFinder = {
   /** The same as a path. The access file of the directory itself also gets each new namespace. */
   readonly directoryOfLines: (namespace: string) => string | undefined
   readonly atRoot: () => StoredFile
+  /** The files of the repository outside the directory, without those of tests and examples. */
+  readonly outside: () => readonly StoredFile[]
+  /** The files without a namespace in the parents of the directory. They apply to everything below them. */
+  readonly above: () => readonly StoredFile[]
   /** True for a file that does not exist yet, although it can have a text. */
   readonly isDraft: (file: StoredFile) => boolean
   readonly misnamed: readonly string[]
@@ -59,7 +64,7 @@ type DecisionsSearch = {
 type InheritedFiles = { readonly files: readonly StoredFile[]; readonly misnamed: readonly string[] }
 
 export async function openDecisions(
-  { root, directory, pieces }: GroupedRepository,
+  { root, directory, pieces, layout }: GroupedRepository,
   boundary: Boundary,
   isRead: (path: string) => boolean,
 ): Promise<DecisionsFinder> {
@@ -98,6 +103,17 @@ export async function openDecisions(
     below.find((path) => namespacesAt(path).includes(namespace)) ??
     below.find((path) => below.length === 1 && !isAtRoot(path) && namespacesAt(path).length > 1)
   return {
+    outside: once(() => {
+      const paths = (layout?.textFiles ?? []).filter(
+        (path) => isReviewFile(path) && !isWithin(directory, path) && !isSideline(relative(root, dirname(path))),
+      )
+      const spelled = paths.map((path) => decisionsPathOf(join(root, relative(root, path))))
+      return [...new Set(spelled)].flatMap((path) => undefinedOnError(() => read(path)) ?? [])
+    }),
+    above: once(() => {
+      const paths = parentsOf(resolve(directory)).slice(1).flatMap(listIn).filter(isReviewFile).map(decisionsPathOf)
+      return [...new Set(paths)].filter((path) => namespacesAt(path).length === 0).map(read)
+    }),
     inheritedBy(used, foreignDirectories) {
       const paths = [...new Set(used.flatMap(directoriesOf))]
         .flatMap(listIn)

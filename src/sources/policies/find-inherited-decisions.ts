@@ -11,7 +11,7 @@ import { readSmallFile } from '../repository/read-kustomizations'
 import { findRoot } from './find-root'
 import { isFile } from './trace-policies'
 
-/** They are those that the review of the directory reads. A plain directory inherits none. */
+/** They are those that the review of the directory reads. It finds none for a plain directory, which can be an export. */
 export async function findInheritedDecisions(directory: string): Promise<readonly string[]> {
   if (!(await mayDeployOthers(directory)) || relative(await findRoot(directory), directory) === '') return []
   // Import lazily, because it brings the YAML editor with it.

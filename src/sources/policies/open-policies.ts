@@ -15,6 +15,7 @@ import { joinStores, ownFilesOf, storedInputOf } from '#policies/store/decision-
 import { accessPathOf, decisionsFile, isReviewFile } from '#policies/store/decisions'
 import { placesOfDecisions } from '#policies/store/locate-decisions'
 import type { NamespaceInput } from '#policies/store/workspace'
+import { storeOf } from '#policies/store/workspace'
 import { dirname, isAbsolute, join, relative, resolve } from '#system/paths'
 import {
   readPolicyFiles,
@@ -44,6 +45,7 @@ import { withoutLeftoverFailures } from './leftover-failures'
 import { lineageOf } from './lineage'
 import type { Tree } from './pair-trees'
 import { proveEdits, refusal } from './prove-edits'
+import { rejectPartOfCluster } from './reject-part-of-cluster'
 import { findRemedies } from './remedies/find-remedies'
 import { renderNamespace } from './render-namespace'
 import { saveFiles } from './save-files'
@@ -99,6 +101,10 @@ export type OpenOptions = ReadOptions &
     readonly settled?: SettledUnits | undefined
     /** Also renders each chart with an open policy again, to find the value that turns that policy off. */
     readonly findsRemedies?: boolean
+    /** The namespaces of the connection that the command is about, as globs. */
+    readonly ends?: readonly string[] | undefined
+    /** Set by a caller that gives no verdict on the lines, and so needs no files of other teams. */
+    readonly mayBePart?: boolean
   }
 
 type OpenedRepository = {
@@ -120,13 +126,21 @@ type OpenedRepository = {
  */
 export async function openPolicies(
   given: string,
-  options: OpenOptions,
+  { ends = [], mayBePart = false, ...options }: OpenOptions,
   only: string | undefined,
 ): Promise<PolicyStore> {
   if (given === '-') throw badArgument('DIR cannot be standard input; save the manifests in a directory, and name that')
   await rejectUnreachable(given)
   if (isFile(given)) throw badArgument(`${given} is a file; specify the directory of the policies`)
   const opened = await readDirectory(given, options, only)
+  const rejectPart = (files: readonly StoredFile[]): void => {
+    const own = files.filter(({ path }) => isWithin(given, path))
+    rejectPartOfCluster(opened.repository, { own, outside: opened.decisions.outside(), ends })
+  }
+  // Nobody can repair the base of a change.
+  const isBase = options.tree !== undefined && options.base === undefined
+  if (!mayBePart && !isBase && opened.decisions.outside().length > 0)
+    rejectPart(opened.decisions.all([]).map(({ file }) => file))
   // As with kubectl, manifests without a namespace go to `default`.
   const usual = only ?? (options.isOwnCluster && options.marks?.has('default') ? 'default' : undefined)
   const renderings = new Map<string, ReturnType<typeof renderNamespace>>()
@@ -152,6 +166,7 @@ export async function openPolicies(
     compared: 'all' | 'edited',
   ): Promise<Record<'edits' | 'read', PolicyFiles>> => {
     const edits = await checkEdits(opened, edited, filesOf)
+    if (edits.size > 0) rejectPart(ownFilesOf(storeOf(edited.workspace)))
     const read = textsOf([...views.values()], opened.decisions)
     const texts = compared === 'all' ? read : new Map([...read].filter(([path]) => edits.has(path)))
     if (edits.size > 0) rejectChangedFiles(opened.repository.root, texts, [...edits.keys()])
@@ -295,6 +310,7 @@ function readView(
   const inDirectory = (folder: string): string => join(given, folder)
   const stored = withOtherFiles(
     opened.decisions.nearest({ places: [inDirectory(home)], limit: given, fallbacks: fallbacks.map(inDirectory) }),
+    opened.decisions.above(),
   )
   return {
     ...input,

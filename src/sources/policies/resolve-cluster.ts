@@ -16,7 +16,7 @@ export type ResolvedCluster = {
 }
 
 export async function resolveCluster(directory: string, options: ReadOptions): Promise<ResolvedCluster> {
-  const { repository, filesOf } = await openPolicies(directory, options, undefined)
+  const { repository, filesOf } = await openPolicies(directory, { ...options, mayBePart: true }, undefined)
   const pieces = [
     ...repository.entryPoints.filter(({ isRelated }) => isRelated).flatMap((entry) => entry.pieces),
     ...repository.ownPiecesIn(repository.directory),

@@ -97,6 +97,8 @@ export type RepositoryLayout = Omit<Kustomizations, 'isComponent' | 'downloadOf'
   /** The files outside charts whose extension is that of a template. */
   readonly templateFiles: readonly string[]
   readonly helmfiles: readonly string[]
+  /** The `.txt` files, which include the access files and the decisions files. */
+  readonly textFiles: readonly string[]
   /** Symbolic links to manifests and directories outside the repository. They are not followed. */
   readonly outerLinks: readonly string[]
   /** Returns the kustomization of a directory, even if another one includes it. */
@@ -174,6 +176,7 @@ export async function findUnits(directory: string, exclude: readonly string[] = 
     roots,
     kustomizations,
     helmfiles: [...files, ...ignored].filter((file) => helmfile.test(file) && isOwn(file) && !isInChart(file)),
+    textFiles: ignored.filter((file) => file.endsWith('.txt') && isOwn(file)),
     templateFiles: ignored
       .filter((file) => templateFile.test(file) && isOwn(file) && !isInChart(file) && !included.has(file))
       .filter((file) => existsSync(file) && statSync(file).isFile()),

@@ -2,20 +2,20 @@ import { mkdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { copyOfCase } from '../../../../test/support/review-copy'
 
-test('a change that hides a decisions file above DIR fails, unless it deletes the denial there', async () => {
+test('a change that drops the base with a decisions file fails, unless it deletes the denial there', async () => {
   const { review, read, write, path } = copyOfCase('kiln')
   const inputs = '--from ./cluster.yaml --flows ./range/flows.jsonl'
   await review(`./closed -n kiln ${inputs} --deny 980ed889`)
   for (const side of ['old', 'new']) {
     mkdirSync(path(`${side}/.git`), { recursive: true })
-    write(`${side}/app/kustomization.yaml`, 'resources: [policies.yaml]\ncommonAnnotations: {team: kiln}\n')
+    write(`${side}/app/kustomization.yaml`, 'resources: [policies.yaml, ../base]\n')
+    write(`${side}/base/kustomization.yaml`, 'resources: []\n')
     write(`${side}/app/policies.yaml`, read('closed/policies.yaml'))
-    write(`${side}/portolan-decisions.txt`, 'deny 980ed889 kiln/glaze → 172.22.5.9:631\n')
+    write(`${side}/base/portolan-decisions.txt`, 'deny 980ed889 kiln/glaze → 172.22.5.9:631\n')
   }
-  // A plain directory reads no decisions above it.
   write('new/app/kustomization.yaml', 'resources: [policies.yaml]\n')
   const command = `./new/app --base ./old/app ${inputs}`
   expect(await review(command)).toMatchObject({ code: 1, items: [{ code: 'denial-lost', choices: [] }] })
-  write('new/portolan-decisions.txt', '# None any more.\n')
+  write('new/base/portolan-decisions.txt', '# None any more.\n')
   expect(await review(command)).toMatchObject({ code: 0, decisions: [{ change: 'removed', id: '980ed889' }] })
 })

@@ -1,0 +1,140 @@
+/**
+ * Refuses the directory of one team if the result depends on the files of another. Without a common kustomization or deployer,
+ * nothing proves that both belong to one cluster. So those files are neither applied nor edited, and the user chooses the directory.
+ */
+
+import { badArgument, undefinedOnError } from '#base/failure'
+import { isGlob, matchesGlob } from '#base/glob'
+import { namespaceOfDirectory } from '#base/portable-name'
+import { shellCommand } from '#base/shell-command'
+import { hasRow, namespacesOfRow } from '#policies/check/reject-broken-files'
+import { podEndsOf } from '#policies/patterns/pattern'
+import type { StoredRow } from '#policies/store/access-file'
+import type { StoredFile } from '#policies/store/decision-store'
+import { parseAccessOf, parseDecisionsOf } from '#policies/store/decision-store'
+import { accessPathOf } from '#policies/store/decisions'
+import { printRowSet } from '#policies/store/lines/row'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
+import { basename, dirname, join, relative, resolve } from '#system/paths'
+import { isWithin } from '../repository/boundary'
+import { settingsFileName } from '../repository/settings'
+import { clustersOf, readsBelow } from './find-clusters'
+import { overlappingIn } from './find-rivals'
+import { parentsOf } from './find-root'
+import type { GroupedRepository } from './group-pieces'
+import { isFile } from './trace-policies'
+
+/** `ends` has the namespaces of the connection that the command is about, as globs. */
+type DirectoryPart = {
+  readonly own: readonly StoredFile[]
+  readonly outside: readonly StoredFile[]
+  readonly ends: readonly string[]
+}
+
+type Statements = {
+  readonly file: StoredFile
+  readonly namespaces: readonly string[]
+  readonly rows: readonly StoredRow[]
+  readonly guarantees: readonly StatedPattern[]
+}
+
+export function rejectPartOfCluster(repository: GroupedRepository, { own, outside, ends }: DirectoryPart): void {
+  const { root, directory, entryPoints } = repository
+  const rendered = entryPoints.filter(({ isRelated, isPlain }) => isRelated && !isPlain)
+  const isDeployedWithIt = ({ path }: StoredFile): boolean => rendered.some((entry) => readsBelow(entry, dirname(path)))
+  if (outside.every(isDeployedWithIt)) return
+  const [ours, others] = [own.flatMap(statementsIn), outside.flatMap(statementsIn)]
+  if (ours.every(({ namespaces }) => namespaces.length === 0)) return
+  const parents = parentsOf(resolve(directory)).filter((one) => isWithin(root, one))
+  const settled = parents.findIndex((one) => isFile(join(one, settingsFileName)))
+  const cluster = (settled < 0 ? parents : parents.slice(0, settled + 1)).findLast(
+    (parent) => !hasSeveralClusters(repository, parent, [...ours, ...others]),
+  )
+  for (const other of others) {
+    const { path } = other.file
+    if (cluster === undefined || !isWithin(cluster, path) || isDeployedWithIt(other.file)) continue
+    const isInherited = other.namespaces.length === 0 && isWithin(dirname(path), directory)
+    const cause = isInherited ? undefined : findDependency(ours, other, ends)
+    if (cause === undefined) continue
+    const common = join(root, relative(root, parents.find((one) => isWithin(one, path)) ?? cluster))
+    throw badArgument(
+      [
+        `nothing was done, because the result depends on a file outside ${directory}:`,
+        `  ${cause}`,
+        shellCommand`If both belong to one cluster, name the directory that has both: ${common}`,
+        shellCommand`If this directory is a whole cluster, create the empty file ${join(directory, settingsFileName)}`,
+      ].join('\n'),
+    )
+  }
+}
+
+/** A broken file is reported by the commands that read it. */
+function statementsIn(file: StoredFile): readonly Statements[] {
+  const access = undefinedOnError(() => parseAccessOf(file))
+  const patterns = undefinedOnError(() => parseDecisionsOf(file))?.patterns ?? []
+  const guarantees = patterns.filter(({ verb }) => verb === 'deny')
+  return access === undefined ? [] : [{ file, namespaces: access.namespaces, rows: access.rows, guarantees }]
+}
+
+/** A cluster has one version of the lines of a namespace, and of each workload and policy. */
+function hasSeveralClusters(repository: GroupedRepository, parent: string, files: readonly Statements[]): boolean {
+  const namespaces = files.flatMap(({ file, namespaces: own }) => (isWithin(parent, file.path) ? own : []))
+  const entries = repository.entryPoints.filter(({ isSample, location }) => !isSample && isWithin(parent, location))
+  return (
+    new Set(namespaces).size < namespaces.length ||
+    clustersOf(repository).filter(({ directory }) => isWithin(parent, directory)).length > 1 ||
+    entries.some((entry) => entry.isRelated && overlappingIn(repository)(entry).some((one) => entries.includes(one)))
+  )
+}
+
+/** Says why the other file can change a verdict or a policy of ours. A line that both sides have changes neither. */
+function findDependency(ours: readonly Statements[], other: Statements, ends: readonly string[]): string | undefined {
+  const namespaces = ours.flatMap((one) => one.namespaces)
+  const rows = ours.flatMap((one) => one.rows)
+  const path = accessPathOf(other.file.path)
+  const [end] = named(ends, other.namespaces)
+  if (end !== undefined) return `${path} has the lines of ${end}`
+
+  const peers = [...new Set([...ends, ...rows.flatMap(namespacesOfRow)])]
+  // Every cluster has pods that `*` matches. So only a name links two directories, or the layout that a review writes.
+  const isLinked =
+    named([...other.rows.flatMap(namespacesOfRow), ...other.guarantees.flatMap(endsOf)], namespaces).length > 0 ||
+    named(peers, other.namespaces).length > 0 ||
+    (isNamedAfterNamespace(other) && ours.some(isNamedAfterNamespace))
+  if (!isLinked) return undefined
+  const concernsUs = (globs: readonly string[]): boolean =>
+    named(globs, namespaces).length > 0 ||
+    (globs.includes('*') && globs.every((glob) => isGlob(glob) || matched(peers, [glob]).length > 0))
+  const known = new Set(ours.flatMap(({ guarantees }) => guarantees.map(({ id }) => id)))
+  const guarantee = other.guarantees.find((one) => concernsUs(endsOf(one)) && !known.has(one.id))
+  if (guarantee !== undefined) return `${guarantee.places[0]} has the guarantee ${guarantee.text}`
+  const decided = other.rows.find(
+    (one) =>
+      one.row.verb !== 'allow' && concernsUs(namespacesOfRow(one)) && !ours.some(({ file }) => hasRow(file, one)),
+  )
+  if (decided !== undefined) return `${decided.place} has the line ${decided.row.verb} ${printRowSet(decided.row)}`
+  const oneSided = rows.find(
+    (one) =>
+      one.row.verb !== 'deny' && named(namespacesOfRow(one), other.namespaces).length > 0 && !hasRow(other.file, one),
+  )
+  return oneSided && `${path} has the other end of ${printRowSet(oneSided.row)}, and lacks that line`
+}
+
+function isNamedAfterNamespace({ file, namespaces }: Statements): boolean {
+  return namespaces.includes(namespaceOfDirectory(basename(resolve(dirname(file.path)))))
+}
+
+function endsOf({ pattern }: StatedPattern): readonly string[] {
+  return podEndsOf(pattern).map(({ namespace }) => namespace)
+}
+
+function matched(globs: readonly string[], namespaces: readonly string[]): readonly string[] {
+  return namespaces.filter((name) => globs.some((glob) => matchesGlob(glob, name)))
+}
+
+function named(globs: readonly string[], namespaces: readonly string[]): readonly string[] {
+  return matched(
+    globs.filter((glob) => glob !== '*'),
+    namespaces,
+  )
+}
