@@ -7,6 +7,7 @@ import { namespaceOfEnd, podsIn } from '#policies/access/access'
 import type { LineSide } from '#policies/access/access-line'
 import { accessOf } from '#policies/access/access-of'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
+import { hasDnsQueries } from '#policies/access/dns-queries'
 import { sharesPorts } from '#policies/access/overlap'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods } from '#policies/patterns/pattern'
@@ -104,8 +105,11 @@ function checkHandwritten(
   excepted: ExceptedGuarantee,
 ): readonly Settled[] {
   const { workspace } = files
+  // A rule without peers also has the servers outside the cluster.
+  const isLeftOut = (rule: Access): boolean =>
+    leavesOutDns(excepted.guarantee.pattern) && rule.server.kind === 'pods' && hasDnsQueries(rule, context.platform.dns)
   return accessOf(policiesInFiles(workspace, namespace))
-    .filter((rule) => rule.isHandwritten && !isDnsLeftOut(context, rule, excepted.guarantee.pattern))
+    .filter((rule) => rule.isHandwritten && !isLeftOut(rule))
     .flatMap((rule) =>
       checkOverlap(files, context, excepted, rule, {
         line: placeOfRule(workspace, rule),
@@ -139,17 +143,6 @@ function checkOverlap(
     exceptions: exceptions.map((one) => one.pattern),
   }
   return [settleConflicts(files, [{ conflict, isCertain }], question)]
-}
-
-/** Cluster DNS is part of a pattern only if the pattern names it. */
-function isDnsLeftOut({ platform: { dns } }: LineContext, rule: Access, pattern: Pattern): boolean {
-  return (
-    dns !== undefined &&
-    leavesOutDns(pattern) &&
-    containsPorts(dns.ports, rule.ports) &&
-    rule.server.kind === 'pods' &&
-    dns.servers.some((server) => containsEnd(rule.server, server) || containsEnd(server, rule.server))
-  )
 }
 
 /** Returns the narrower of each end, and of the ports. */

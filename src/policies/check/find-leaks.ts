@@ -111,7 +111,7 @@ function admittingRulesOf(
   const permits = lines?.permits ?? []
   const tunnels = target?.platform.hasMesh && denied.server.kind === 'pods' ? portsOfTunnels : []
   const rules = accessOf(policiesInFiles(workspace, namespace)).flatMap((rule) => {
-    if (rule.direction !== denied.direction || isDnsBesideSet(rule, denied)) return []
+    if (rule.direction !== denied.direction || isDnsBesideSet(rule, denied, target?.platform.dns)) return []
     const isAtPort = sharesPorts(rule.ports, denied.ports)
     const mayBeAtPort = sharesPorts(rule.ports, tunnels) || rule.ports.some(({ kind }) => kind === 'named')
     if (!isAtPort && !mayBeAtPort) return []

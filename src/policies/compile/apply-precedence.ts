@@ -115,7 +115,8 @@ function canLose(form: RuleForm, denial: AccessLine): boolean {
   const [{ facts }] = form.permits
   if (form.home.kind === 'host' || form.lookup !== undefined || facts.by === 'platform') return false
   if (isLinkLocalBesidePublic(form.client, denial.clients)) return false
-  if (accessIn(denial).some((denied) => hasDnsBesideSet(form, denied))) return false
+  // The rules for a platform's own DNS server have `by=platform`.
+  if (accessIn(denial).some((denied) => hasDnsBesideSet(form, denied, undefined))) return false
   if (form.grouped.length > 0) return true
   if (deniesSet(denial)) return !(isNamedByPerson(facts) && isStrictlyWithin(form, accessIn(denial)))
   // The same selectors under another id are another connection, which no policy can tell from the denied one.

@@ -62,7 +62,8 @@ export function withdrawLines(
     text === printRow(row) || (lines.length > 0 && lines.every(isLifted))
   const cleared = verb === 'none' ? withoutUnplacedRows(typed, namespaces, isLiftedRow) : typed
   const narrowed = withoutDeniedPorts(cleared, namespaces, pattern)
-  const hasDns = (access: Access): boolean => holes.some((hole) => hasDnsBesideSet(access, hole))
+  const { dns } = convertedNamespaceOf(typed, namespaces[0] ?? '').target.platform
+  const hasDns = (access: Access): boolean => holes.some((hole) => hasDnsBesideSet(access, hole, dns))
   const isInside = (line: AccessLine): boolean => {
     if (line.verb === 'deny' || line.by === 'platform' || accessIn(line).some(hasDns)) return false
     if (line.by === 'pattern') return inside.some(({ id }) => id === line.id)
