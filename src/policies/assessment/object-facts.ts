@@ -47,6 +47,10 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
     findForwardedCall: (connections) => findForwardedCall(populationOf(assessment), connections),
     tryWays: (pattern) => tryWays(populationOf(assessment), pattern),
     resolveService: (pattern) => resolveService(populationOf(assessment), pattern),
+    externalNameOf(key) {
+      const service = context.cluster.services.get(key)
+      return service?.type === 'ExternalName' ? service.externalName?.replace(/\.$/, '') : undefined
+    },
     servedPortsOf(end) {
       const owners = ownersOfEnd(inventory, end)
       return owners.length === 0 ? undefined : owners.flatMap((owner) => servedPortsOf(inventory, owner))

@@ -1,7 +1,7 @@
 /** Tests that the server and the port of a line are what policies see. A line for anything else has no effect. */
 
 import { didYouMean } from '#base/closest-name'
-import { isGlob } from '#base/glob'
+import { isGlob, matchesGlob } from '#base/glob'
 import { containsIp } from '#base/prefix'
 import { specialRanges } from '#base/special-ranges'
 import { classifyAddress } from '#flows/address'
@@ -10,9 +10,10 @@ import { accessPort, rangeEnds } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
 import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
-import { podEndsOf, printEnd, printPattern } from '#policies/patterns/pattern'
+import { isPods, podEndsOf, printEnd, printPattern, printPorts } from '#policies/patterns/pattern'
+import { withServiceWord } from '#policies/patterns/typed-text'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
-import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
+import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { parseAccessOf } from '#policies/store/decision-store'
 import { listedPorts } from '#policies/store/lines/expand-stated'
 import { isStatedRow, patternsOfRow, rowPortsOfPattern } from '#policies/store/lines/row'
@@ -172,6 +173,30 @@ export function problemOfName({ workspace, objects }: CheckedFiles, { server }: 
   if (isRead) return `there is no Service ${key}${didYouMean(key, objects.services()) ?? ''}`
   const instead = workloads.has(key) ? key : 'its workload'
   return `${printEnd(server)} names the Service ${key}, and policies see its pods; write ${instead}, or add the cluster's objects with --from or --context`
+}
+
+/** Returns the mistake of a server that is a Service of type ExternalName. A workload comes before a Service of the same name. */
+export function problemOfAlias({ workspace, objects }: CheckedFiles, pattern: Pattern): string | undefined {
+  const { client, server, ports } = pattern
+  const service = server.kind === 'name' ? serviceOfName(server.name) : server.kind === 'workload' && server
+  if (!service) return undefined
+  const key = `${service.namespace}/${service.name}`
+  const host = objects?.externalNameOf(key)
+  if (host === undefined || host === printEnd(server)) return undefined
+  const isWorkload =
+    server.kind === 'workload' &&
+    !isServiceWord(server) &&
+    (workloadsOfStore(storeOf(workspace)).has(key) || objects?.servedPortsOf(server) !== undefined)
+  if (isWorkload) return undefined
+  const cause = `${key} is a Service of type ExternalName, so it is only a DNS alias for ${host}, and has no pods`
+  const port = ports === undefined ? '' : `:${printPorts(ports)}`
+  if (withServiceWord(host) !== host) return `${cause}\nWrite ${withServiceWord(host)}${port} instead.`
+  const homes = compiledNamespacesOf(workspace, (name) => isPods(client) && matchesGlob(client.namespace, name))
+  // Cilium matches a rule for a name with the name that the client has looked up, which is the alias.
+  const byName = homes.some(({ target }) => target.platform.allowsNames)
+    ? `\nOr make the client call ${host} without the alias, and write ${host}${port}.`
+    : ''
+  return `${cause}\nWrite the addresses of that name as CIDR${port}, or internet${port} for every public address.${byName}`
 }
 
 /** Returns a note for each end of which the objects have no pod. Manifests can lack pods that an allowed call has. */

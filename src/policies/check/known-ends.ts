@@ -29,6 +29,8 @@ export type ObjectFacts = {
   readonly tryWays: (pattern: Pattern) => readonly TriedWay[]
   /** Returns undefined unless the server of the pattern is the name or an address of a Service. */
   readonly resolveService: (pattern: Pattern) => ResolvedPattern | undefined
+  /** Returns undefined unless `NAMESPACE/NAME` is a Service of type ExternalName. */
+  readonly externalNameOf: (service: string) => string | undefined
   /** Returns undefined if the objects have no pod of the end. */
   readonly servedPortsOf: (end: PodsEnd) => readonly ServedPort[] | undefined
   /** Returns the present selector of a workload, if no selector of its line selects one of its pods. */

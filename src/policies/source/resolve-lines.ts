@@ -1,7 +1,7 @@
 /** Replaces the name, the address or the port of a Service with what policies see, in a command and in typed lines. */
 
 import { badRequest } from '#diagnosis/context/query-error'
-import { problemOfName, problemOfNamespace } from '#policies/check/check-ends'
+import { problemOfAlias, problemOfName, problemOfNamespace } from '#policies/check/check-ends'
 import type { CheckedFiles } from '#policies/check/known-ends'
 import { resolveServer } from '#policies/check/resolve-ends'
 import type { Pattern } from '#policies/patterns/pattern'
@@ -61,7 +61,7 @@ function checkedFilesOf(workspace: Workspace, setting: LinesSetting): CheckedFil
 function resolvePattern(files: CheckedFiles, pattern: Pattern, place: string): Pattern {
   const resolved = resolveServer(files, pattern)
   if (resolved !== undefined && 'pattern' in resolved) return resolved.pattern
-  const problem = resolved?.problem ?? problemOfName(files, pattern)
+  const problem = resolved?.problem ?? problemOfAlias(files, pattern) ?? problemOfName(files, pattern)
   return problem === undefined ? pattern : refuse(files, `${place}: ${problem}`)
 }
 
