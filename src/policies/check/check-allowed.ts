@@ -10,7 +10,7 @@ import { containsPorts } from '#policies/access/beyond'
 import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, podEndsOf, printPattern } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
-import { compiledNamespaceOf, isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
+import { compiledNamespaceOf, compiledNamespacesOf, isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
 import { patternWithId } from '#policies/store/decisions'
 import { deniesByDefault } from '#policies/store/lines/namespace-line'
 import { rowPortsOfPattern } from '#policies/store/lines/row'
@@ -21,8 +21,9 @@ import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
 import { findWrongEnd, mayBeOfCluster, otherPortsOf, showsPorts } from './check-ends'
 import { conflictsOfCuts } from './check-stated'
+import { findDenyingEnds } from './compare-ends'
 import { portsOfTunnels } from './find-leaks'
-import type { CheckedFiles } from './known-ends'
+import type { CheckedFiles, CutEnd } from './known-ends'
 import { hasReviewedLine, reviewedLinesTo, statedLinesOf } from './reviewed-lines'
 import type { CheckResults, ConnectionConflict, LineDoubt, LineNote } from './verdict'
 import { typedConnectionOf } from './verdict'
@@ -48,7 +49,20 @@ function denyingEndsOf({ workspace, objects }: CheckedFiles, pattern: Pattern): 
         const end = pattern[subjectSideOf({ direction })]
         return isPods(end) && mayDeny(workspace, pattern, direction) ? { namespace: end.namespace, direction } : []
       })
-  return conflictsOfCuts(pattern, ends)
+  const relays = denyingRelaysOf(workspace, pattern)
+  const showsRelays = relays.length > 0 && objects?.knowsEnds(pattern) && objects.hasMesh()
+  return conflictsOfCuts(pattern, showsRelays ? ends : [...ends, ...relays])
+}
+
+/** The rules of a connection can lead to a waypoint in a third namespace, whose policies must admit it too. */
+function denyingRelaysOf(workspace: Workspace, pattern: Pattern): readonly CutEnd[] {
+  const isOfEnd = (name: string): boolean => podEndsOf(pattern).some(({ namespace }) => matchesGlob(namespace, name))
+  const titles = [printPattern(pattern), ...connectionsOfTitle(printPattern(pattern))]
+  return compiledNamespacesOf(workspace, isOfEnd)
+    .flatMap(({ lines }) => lines.permits)
+    .filter(({ facts }) => titles.includes(facts.title ?? '') && facts.lookups === undefined)
+    .flatMap((permit) => findDenyingEnds(workspace, permit, permit.facts))
+    .filter(({ namespace }) => !isOfEnd(namespace))
 }
 
 /** True if a policy can isolate an end that has got no rule. */

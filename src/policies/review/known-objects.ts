@@ -6,6 +6,7 @@ import { labelsOfNamespace } from '#policies/assessment/find-pods'
 import { findAddedViolation } from '#policies/assessment/judge-guarantees'
 import { hasOwnPolicies, viewOf } from '#policies/assessment/namespace-view'
 import { objectFactsOf } from '#policies/assessment/object-facts'
+import { namespacesWithRulesOf } from '#policies/assessment/stated-cuts'
 import type { Pattern } from '#policies/patterns/pattern'
 import { whyUnwritable } from '#policies/plans/choose-patterns'
 import { declaredCallsOf } from '#policies/plans/declared-calls'
@@ -44,6 +45,7 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
       problemOfServer: (pattern) => problemOfServer(inventory, pattern),
       permitsOf: (stated, namespaces) =>
         canWrite(stated.pattern) ? permitsOfPattern(assessment, stated, namespaces) : [],
+      namespacesWithRulesOf: (pattern) => namespacesWithRulesOf(assessment, pattern),
       mayAddViolation: (before, guarantee) =>
         !facts.knowsEnds(guarantee.pattern) ||
         findAddedViolation(assessmentOf(before), assessment, guarantee).kind !== 'none',

@@ -11,6 +11,7 @@ import { printAccessEnds } from '#policies/access/access-text'
 import { containsPorts, within } from '#policies/access/beyond'
 import { inheritedDenialsOf } from '#policies/check/check-denials'
 import { withInheritedWorkloads } from '#policies/check/inherited-workloads'
+import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
 import type { ConnectionConflict } from '#policies/check/verdict'
 import { compile } from '#policies/compile/compile'
 import type { Pattern } from '#policies/patterns/pattern'
@@ -29,7 +30,7 @@ import { namespaceOfPermit, withChangedFacts, withFacts, withFurtherPermits } fr
 import { contextOfStore } from '#policies/store/relate-ends'
 import { connectionsOfTitle, titleOfPatternEnd, titleOfSide } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { storeOf, withStoredFiles } from '#policies/store/workspace'
+import { hasStoredLines, storeOf, withStoredFiles } from '#policies/store/workspace'
 import { conflictsOfGuarantees, furtherPermitsOf, rejectContradictions, rejectOpenedDenials } from './check-new-lines'
 import type { LineWarning } from './lines-report'
 import type { LinesSetting } from './lines-setting'
@@ -67,8 +68,13 @@ export function allowLines(
       lacking.includes(namespace) ||
       convertedNamespaceOf(typed, namespace).lines.permits.some(({ facts }) => facts.id === stated.id),
   )
+  const ruled = stating.length === 0 ? [] : (setting.objects?.(typed).namespacesWithRulesOf(pattern) ?? [])
+  const relays = ruled.filter((namespace) => !namespaces.includes(namespace) && hasStoredLines(typed, namespace))
+  rejectBrokenFiles(given, relays)
   const needed =
-    stating.length === 0 ? [] : furtherPermitsOf(typed, { ...stated, places: [stated.text] }, stating, setting)
+    stating.length === 0
+      ? []
+      : furtherPermitsOf(typed, { ...stated, places: [stated.text] }, [...stating, ...relays], setting)
   const further = groupBy(needed, (permit) => namespaceOfPermit(permit))
   const decide = (facts: LineFacts): Partial<LineFacts> | undefined => {
     if (!isOwn(facts) || facts.verb === 'deny') return undefined
@@ -81,7 +87,7 @@ export function allowLines(
     } as const
     return { ...(facts.verb === 'wait' && answer), ...(reason !== undefined && facts.id !== stated.id && { reason }) }
   }
-  const writes = namespaces.map((namespace) => {
+  const writes = [...namespaces, ...relays].map((namespace) => {
     const { permits, notes } = withFurtherPermits(
       convertedNamespaceOf(typed, namespace).lines,
       further.get(namespace) ?? [],
@@ -108,6 +114,7 @@ export function allowLines(
     .filter((note) => deniesSet(note) && within(allowed, accessIn(note)).length > 0)
   return {
     workspace,
+    relays,
     warnings: [...new Set(around.map(({ title = '' }) => title.replace(/:1-65535.*/, '')))].map(
       (denial): LineWarning => ({ kind: 'inside-denial', denial }),
     ),

@@ -54,6 +54,8 @@ export type KnownCluster = ObjectFacts & {
   readonly problemOfServer: (pattern: Pattern) => string | undefined
   /** Returns the rules that a stated line needs in these namespaces, such as those for the tunnel of a mesh. */
   readonly permitsOf: (stated: StatedPattern, namespaces: readonly string[]) => readonly Permit[]
+  /** Returns the namespaces of the files in which a pattern can need a rule: those of its ends, and of its waypoints. */
+  readonly namespacesWithRulesOf: (pattern: Pattern) => readonly string[]
   /** False if the objects have the ends of the guarantee, and no pod can violate it that could not under the files `before`. */
   readonly mayAddViolation: (before: Workspace, guarantee: StatedPattern) => boolean
   /** Returns the lines of a namespace with an earlier format, which agree with its rules. */

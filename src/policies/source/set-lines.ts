@@ -46,7 +46,7 @@ export function setLines(given: Workspace, typed: LinesChoice, whole: LinesSetti
     verb === 'allow'
       ? allowLines(converted, choice, namespaces, setting)
       : withdrawLines(converted, choice, namespaces, setting)
-  const workspace = withCurrentCopies(change.workspace, namespaces)
+  const workspace = withCurrentCopies(change.workspace, [...namespaces, ...(change.relays ?? [])])
   if (verb !== 'none') rejectSharedEnds(workspace, [pattern], setting)
   const kind = verb === 'allow' ? 'allowed' : 'blocked'
   const address = addressOf(typed.pattern.server)

@@ -24,8 +24,11 @@ import { withReplacedRows } from './workload-rows'
 import type { NamespaceWrite } from './write-lines'
 import { convertedNamespaceOf } from './write-lines'
 
-/** What `policy allow` or `policy block` has done to the files. */
-export type LinesEdit = Pick<LinesReport, 'warnings'> & { readonly workspace: Workspace }
+/** What `policy allow` or `policy block` has done to the files. `relays` are the further namespaces with a waypoint between the ends. */
+export type LinesEdit = Pick<LinesReport, 'warnings'> & {
+  readonly workspace: Workspace
+  readonly relays?: readonly string[]
+}
 
 /** Returns the files of these namespaces with the row, and with the `workload` lines that it needs. */
 export function withRow(

@@ -6,9 +6,12 @@ import { badRequest } from '#diagnosis/context/query-error'
 import type { Access, AccessPort } from '#policies/access/access'
 import { accessIn, allPorts } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
+import { namespacesOfLine } from '#policies/access/access-line'
 import { beyond, containsEnd, containsPorts, isSameEnd, within } from '#policies/access/beyond'
 import { hasDnsBesideSet } from '#policies/access/dns-queries'
 import { sharesPorts } from '#policies/access/overlap'
+import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
+import { statedLinesOf } from '#policies/check/reviewed-lines'
 import { compile, compiledRuleOf } from '#policies/compile/compile'
 import { pathsOfAccess } from '#policies/handwritten/rule-paths'
 import type { Pattern } from '#policies/patterns/pattern'
@@ -29,7 +32,7 @@ import { joinLines } from '#policies/store/permits'
 import { contextOfStore, isWithinByNames } from '#policies/store/relate-ends'
 import { connectionsOfTitle, parseTitledEnd, titleOfPatternEnd } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
-import { storeOf, withStoredFiles } from '#policies/store/workspace'
+import { hasStoredLines, storeOf, withStoredFiles } from '#policies/store/workspace'
 import type { LinesSetting } from './lines-setting'
 import type { LinesChoice, LinesEdit } from './type-row'
 import { filesOfNamespaces, withoutUnplacedRows, withRow, writeOfChange } from './type-row'
@@ -72,7 +75,10 @@ export function withdrawLines(
       (line.lookups === undefined && beyond(accessIn(line), holes).length === 0)
     )
   }
-  const changes = namespaces.map((namespace) => {
+  const ruled = new Set(inside.flatMap(({ id }) => statedLinesOf(typed, id)).flatMap(namespacesOfLine))
+  const relays = [...ruled].filter((namespace) => !namespaces.includes(namespace) && hasStoredLines(typed, namespace))
+  rejectBrokenFiles(given, relays)
+  const changes = [...namespaces, ...relays].map((namespace) => {
     const { lines: stored, target } = convertedNamespaceOf(narrowed, namespace)
     // Its place tells the new denial from an equal one, and narrowing a line moves those below it.
     const own = denialsIn(narrowed, namespace)
@@ -113,7 +119,7 @@ export function withdrawLines(
     ),
   )
   const workspace = editDecisions(withoutExceptions(written, namespaces, inside), removals)
-  return { workspace, warnings: [] }
+  return { workspace, relays, warnings: [] }
 }
 
 /** A rule can have other ends than its connection, such as the addresses of a name. */
