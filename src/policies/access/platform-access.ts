@@ -37,6 +37,9 @@ const dnsProtocols = ['UDP', 'TCP'] as const
 const dnsPorts = dnsProtocols.map((protocol) => accessPort(protocol, dnsPort))
 const usualDnsPods = podsIn('kube-system', { ...selectAll, matchLabels: { 'k8s-app': 'kube-dns' } })
 
+/** Cluster DNS, if neither the objects nor a `platform` line show it. */
+export const usualDns: Pick<AccessSet, 'servers' | 'ports'> = { servers: [usualDnsPods], ports: dnsPorts }
+
 /** Returns the queries of these clients to cluster DNS, and to a cache of it on their node. */
 export function clusterDnsAccess(platform: PlatformFacts, clients: readonly AccessEnd[]): AccessSet {
   const { resolver, heldAddresses = [], redirect } = platform.view ?? {}

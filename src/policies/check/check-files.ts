@@ -20,6 +20,7 @@ import {
 } from './check-ends'
 import { checkGuarantees } from './check-guarantees'
 import { conflictsOfInheritedRules } from './check-inherited-rules'
+import { checkLookups } from './check-lookups'
 import { doubtsOfOpenEnds } from './check-open-ends'
 import { checkOtherEnds } from './check-other-ends'
 import { checkOtherPolicies, doubtsOfOtherPolicies } from './check-other-policies'
@@ -128,7 +129,8 @@ function checkConnection(
   }
   if (kind === 'allowed') {
     const ofEnds = { conflicts: addedWrongGuarantees(files, former), notes: sharedLabelsOf(files, pattern) }
-    return [checkAllowed(files, pattern), checkWaysOfAllowed(files, pattern, address), ofEnds, common]
+    const ofLookups = address === undefined ? checkLookups(files, pattern) : []
+    return [checkAllowed(files, pattern), checkWaysOfAllowed(files, pattern, address), ...ofLookups, ofEnds, common]
   }
   const wrong = findWrongEnd(files, 'block', pattern)
   const ofEnds = { conflicts: wrong === undefined ? [] : [wrong], doubts: doubtsOfDenied(files, former, pattern) }

@@ -119,6 +119,7 @@ export type ConnectionConflict =
   | WrongEnd
   | StillWorks
   | WayFails
+  | LookupFails
   /** No policy isolates either end of a connection that a line denies. */
   | { readonly kind: 'ends-open'; readonly connection: TypedConnection }
   | {
@@ -174,6 +175,14 @@ export type WayFails = {
   readonly keepsSource: boolean
 }
 
+/** The egress of `namespace` denies the DNS query with which a call to a name starts. Allowing `queries` fixes that. */
+export type LookupFails = {
+  readonly kind: 'lookup-fails'
+  readonly connection: TypedConnection
+  readonly namespace: string
+  readonly queries: readonly TypedConnection[]
+}
+
 /** The cluster's objects would settle each of these, unless the server does not declare the port. */
 export type LineDoubt =
   | {
@@ -194,6 +203,7 @@ export type LineNote =
   /** A typed denial leaves a narrower line open. */
   | ({ readonly kind: 'spared' } & LineLeftOpen)
   | WayFails
+  | LookupFails
   | Unfinished
   | LabelsDiffer
   /** An imported line has only one half of its connection. */

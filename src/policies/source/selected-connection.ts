@@ -80,7 +80,9 @@ function subtractConnection(
   const portsAt = (word: EndWord, ...wanted: readonly Match[]): readonly AccessPort[] => {
     const ends = endsOfWord(input, context, word, 'server')
     const hasDns = (port: AccessPort): boolean =>
-      ends.some((server) => removed.some((set) => hasDnsBesideSet({ server, ports: [port] }, set, context.platform.dns)))
+      ends.some((server) =>
+        removed.some((set) => hasDnsBesideSet({ server, ports: [port] }, set, context.platform.dns)),
+      )
     return ports.filter((port) => wanted.includes(hasDns(port) ? 'no' : matchPort(input, port, typed, ends)))
   }
   const part = (from: readonly EndWord[], to: readonly EndWord[], list: readonly AccessPort[]): readonly Row[] => {

@@ -7,6 +7,7 @@ import type {
   LabelsDiffer,
   LineConflict,
   LineDoubt,
+  LookupFails,
   RuleAdmits,
   RulesDiffer,
   StillWorks,
@@ -103,6 +104,8 @@ function wordConnection(conflict: ConnectionConflict): string {
         : `${title} must fail, but ${conflict.example.join(' can call ')} by ${conflict.way}. To close that way, ${forwardingFix}.`
     case 'way-fails':
       return wordFailingWay(conflict)
+    case 'lookup-fails':
+      return wordFailingLookup(conflict, true)
     case 'ends-open':
       return `No policy isolates the client's egress or the server's ingress of ${title}. Enforce default deny there with portolan policy review.`
     case 'rule-admits':
@@ -152,6 +155,10 @@ export function wordFailingWay({ connection, way, direction, isOutside, keepsSou
   return `${wordTitle(connection)} fails by ${way}, because ${hidden}. ${repair}`
 }
 
+function wordFailingLookup({ connection, namespace }: LookupFails, isCertain: boolean): string {
+  return `The egress of ${namespace} ${isCertain ? 'denies' : 'may deny'} the DNS queries of ${connection[0]}, so a call to a name ${isCertain ? 'fails' : 'may fail'} at its lookup.`
+}
+
 export const settlingAdvice = "To check that, add the cluster's objects with --from or --context."
 
 export function wordDoubt(doubt: LineDoubt): readonly string[] {
@@ -176,6 +183,7 @@ export function wordDoubt(doubt: LineDoubt): readonly string[] {
       `No policy of this directory isolates the client or the server of ${wordTitle(conflict.connection)}, so nothing here blocks it.`,
       'Close one end with portolan policy compile --close NAMESPACE. If its policies are elsewhere, add the cluster with --context.',
     ]
+  if (conflict.kind === 'lookup-fails') return [wordFailingLookup(conflict, false), settlingAdvice]
   if (conflict.kind === 'still-works')
     return [
       `${conflict.example.join(' may be able to call ')} by ${conflict.way}, which depends on the datapath.`,

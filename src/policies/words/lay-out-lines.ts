@@ -2,7 +2,7 @@
 
 import { joinWithLimit } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
-import type { LineConflict, LineLeftOpen, TypedConnection, WrongEnd } from '#policies/check/verdict'
+import type { LineConflict, LineLeftOpen, LookupFails, TypedConnection, WrongEnd } from '#policies/check/verdict'
 import { withPlainArrows } from '#policies/patterns/typed-text'
 import type { LinesReport, LineWarning } from '#policies/source/lines-report'
 import type { LinesSetting } from '#policies/source/lines-setting'
@@ -169,12 +169,21 @@ function layOutConflict(conflict: LineConflict, { action, commandOf, directory }
   })
   if (conflict.kind === 'successor-lacks') return [...cause, ...layOutLackedLine(conflict, directory)]
   if (conflict.kind === 'wrong-end') return [...cause, ...layOutMeant(conflict, commandOf)]
+  if (conflict.kind === 'lookup-fails') {
+    const choice = `If no pod of ${conflict.namespace} needs DNS, add the field dns=none to its namespace line instead.`
+    return [...cause, ...layOutQueries(conflict, commandOf), ...field('', [choice])]
+  }
   if ('connection' in action) return cause
   if (conflict.kind === 'end-denies')
     return [...cause, fix('Allow it at both ends:', 'allow'), fix('Or block it at both:', 'block', '')]
   return conflict.kind === 'guarantee' && conflict.policy === undefined
     ? [...cause, fix('Delete the line, or block the connection:', 'block')]
     : cause
+}
+
+function layOutQueries({ queries }: LookupFails, commandOf: LinesLayout['commandOf']): readonly Block[] {
+  const commands = queries.map((query) => commandOf('allow', query))
+  return commands.length === 0 ? [] : [{ kind: 'commands', label: 'Fix', intro: 'Allow its DNS queries:', commands }]
 }
 
 function layOutMeant({ verb, meant }: WrongEnd, commandOf: LinesLayout['commandOf']): readonly Block[] {
@@ -187,10 +196,11 @@ function layOutWarning(warning: LineWarning, layout: LinesLayout): readonly Bloc
   if (warning.kind === 'line-stays') return layOutStayingLine(warning.connection, layout.directory)
   if (layout.action.kind === 'remove' && warning.kind === 'possible' && warning.conflict.kind === 'rule-admits')
     return field('Unchecked', [wordAdmittingRule(warning.conflict, false), settlingAdvice])
-  const wrong = warning.kind === 'possible' && warning.conflict.kind === 'wrong-end' ? warning.conflict : undefined
+  const found = warning.kind === 'possible' ? warning.conflict : warning
   return [
     ...field(warningLabels[warning.kind] ?? 'Warning', wordWarning(warning, layout)),
-    ...(wrong === undefined ? [] : layOutMeant(wrong, layout.commandOf)),
+    ...(found.kind === 'wrong-end' ? layOutMeant(found, layout.commandOf) : []),
+    ...(found.kind === 'lookup-fails' ? layOutQueries(found, layout.commandOf) : []),
   ]
 }
 
@@ -208,6 +218,7 @@ function wordWarning(
     case 'way-fails':
       return [wordFailingWay(warning)]
     case 'unfinished':
+    case 'lookup-fails':
       return wordConflict(warning)
     case 'half':
       return wordConflict(warning.conflict)

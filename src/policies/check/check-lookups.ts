@@ -1,0 +1,121 @@
+/** A call to a name starts with a DNS query. Portolan's default deny has a rule for that, and another policy can lack one. */
+
+import { matchesGlob } from '#base/glob'
+import { privateRanges } from '#base/special-ranges'
+import type { Access, AccessEnd, AccessPort } from '#policies/access/access'
+import { accessIn, namespaceOfEnd, podsIn } from '#policies/access/access'
+import { accessOf } from '#policies/access/access-of'
+import { containsEnd, containsPorts } from '#policies/access/beyond'
+import { dnsPortsOf, hasDnsQueries } from '#policies/access/dns-queries'
+import { sharesAddresses, sharesPorts } from '#policies/access/overlap'
+import { usualDns } from '#policies/access/platform-access'
+import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
+import { isPods, printEnd } from '#policies/patterns/pattern'
+import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
+import { compiledNamespacesOf } from '#policies/reconcile/target-of-files'
+import { wordOfPattern } from '#policies/store/lines/end-word'
+import { deniesByDefault, dnsLinesOf } from '#policies/store/lines/namespace-line'
+import { resolveWord } from '#policies/store/lines/resolve-word'
+import { contextOfStore, relateEnds, wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
+import { policiesInFiles, storeOf } from '#policies/store/workspace'
+import { conflictsOfDns } from './check-dns'
+import { isolates } from './find-leaks'
+import type { CheckedFiles } from './known-ends'
+import { patternOfConnection } from './known-ends'
+import { otherPoliciesIn } from './other-policies'
+import type { CheckResults, LookupFails } from './verdict'
+import { typedConnectionOf } from './verdict'
+
+type LookupResult = 'works' | 'fails' | 'unknown'
+
+/** Tests that the client of a pattern can resolve its server. A client calls a CIDR, a node or the API server by address. */
+export function checkLookups(files: CheckedFiles, pattern: Pattern): readonly Partial<CheckResults>[] {
+  const { client, server } = pattern
+  if (!isPods(client) || !(isPods(server) || server.kind === 'name' || server.kind === 'internet')) return []
+  return compiledNamespacesOf(files.workspace, (name) => matchesGlob(client.namespace, name)).map((compiled) => {
+    const { line, target } = compiled
+    if (dnsLinesOf(line, target.platform).length > 0) return { conflicts: conflictsOfDns(files, [line.name]) }
+    const own = { ...client, namespace: line.name }
+    const result = evaluateLookup(files, compiled, own)
+    if (result === 'works') return {}
+    const queries = accessIn({ ...(target.platform.dns ?? usualDns), clients: [podsIn(line.name)] })
+      .flatMap((query) => query.ports.map((port) => ({ ...query, ports: [port] })))
+      .sort((first, second) => Number(second.ports.some(isUdp)) - Number(first.ports.some(isUdp)))
+      .map((query) => [printEnd(own), wordsOfAccess(new Map(), query)[1]] as const)
+      .filter((query) => patternOfConnection(query) !== undefined)
+    const conflict: LookupFails = {
+      kind: 'lookup-fails',
+      connection: typedConnectionOf(pattern),
+      namespace: line.name,
+      queries,
+    }
+    // With `dns=none`, the file says that its pods have no DNS.
+    if (line.lacksDns) return { notes: [conflict] }
+    return result === 'fails' ? { conflicts: [conflict] } : { doubts: [{ kind: 'possible', conflict }] }
+  })
+}
+
+/** The selectors decide first. The objects add the labels of the pods, and the policies that only the cluster has. */
+function evaluateLookup(files: CheckedFiles, compiled: CompiledNamespace, client: PodsEnd): LookupResult {
+  const { workspace, objects } = files
+  const clients = resolveWord(contextOfStore(storeOf(workspace)), wordOfPattern(client), 'client', 'deny')
+  const results = clients.flatMap(({ ends }) => ends).map((pods) => compareRules(files, compiled, pods))
+  if (results.every((result) => result === 'works')) return 'works'
+  const ofFiles = results.includes('fails') ? 'fails' : 'unknown'
+  if (!objects?.knowsEnds({ client, server: client, ports: undefined })) return ofFiles
+  const { servers, ports } = compiled.target.platform.dns ?? usualDns
+  const present = servers
+    .flatMap((server) => (server.kind === 'pods' ? objects.findPods(server).slice(0, 1) : []))
+    .map(({ namespace, labels }) => podsIn(namespace, { matchLabels: labels, matchExpressions: [] }))
+  const cuts = [...present, ...servers].flatMap((server) =>
+    ports.filter(isUdp).flatMap((port) => {
+      const [, words] = wordsOfAccess(new Map(), { client: server, server, ports: [port] })
+      const query = patternOfConnection([printEnd(client), words])
+      return query === undefined ? [] : [objects.cutsOf(query).filter(({ direction }) => direction === 'egress')]
+    }),
+  )
+  if (cuts.some(({ length }) => length === 0)) return 'works'
+  if (!cuts.every((own) => own.some(({ isCertain }) => isCertain))) return 'unknown'
+  return objects.isRunning() && present.length > 0 ? 'fails' : ofFiles
+}
+
+function compareRules(
+  { workspace, objects }: CheckedFiles,
+  { line, target: { platform } }: CompiledNamespace,
+  client: AccessEnd,
+): LookupResult {
+  if (!deniesByDefault(line, 'egress') && !isolates(workspace, line.name, 'egress', client)) return 'works'
+  const table = workloadsOfStore(storeOf(workspace))
+  const { servers } = platform.dns ?? usualDns
+  const ports = dnsPortsOf(platform.dns).filter(isUdp)
+  const rules = [
+    ...accessOf(policiesInFiles(workspace, line.name)),
+    ...otherPoliciesIn(workspace, [line.name]).flatMap(({ effects }) => effects().admits),
+  ].filter(
+    (rule) =>
+      rule.direction === 'egress' &&
+      relateEnds(table, rule.client, client) !== 'apart' &&
+      (sharesPorts(rule.ports, ports) || rule.ports.some((port) => port.kind === 'named' && isUdp(port))),
+  )
+  const isPlaceKnown = platform.dns !== undefined && !platform.isAssumed && !objects?.hasDnsOutside(servers)
+  // A rule for the port of DNS can lead to a resolver that no line has, such as a cache on the node.
+  const isForResolver = ({ server, ports: own }: Access): boolean =>
+    own.some((port) => containsPorts(ports, [port])) &&
+    (server.kind !== 'pods' || (!isPlaceKnown && namespaceOfEnd(server) !== line.name))
+  const reachesDns = (rule: Access): boolean =>
+    hasDnsQueries({ server: rule.server, ports }, platform.dns) ||
+    servers.some((server) => containsEnd(rule.server, server)) ||
+    isForResolver(rule)
+  if (rules.some((rule) => containsEnd(rule.client, client) && reachesDns(rule))) return 'works'
+  // Except under Cilium, a CIDR also matches pods.
+  const mayReachDns = (rule: Access): boolean =>
+    reachesDns(rule) ||
+    servers.some((server) => relateEnds(table, rule.server, server) !== 'apart') ||
+    privateRanges.some((cidr) => sharesAddresses(rule.server, { kind: 'range', cidr, except: [] }))
+  return rules.some(mayReachDns) ? 'unknown' : 'fails'
+}
+
+/** A resolver sends its first query over UDP. */
+function isUdp(port: AccessPort): boolean {
+  return port.kind !== 'all' && port.protocol === 'UDP'
+}

@@ -1,0 +1,108 @@
+/** `policy allow` is not OK while the client cannot resolve the name of its server. */
+import { describe, expect, test } from 'vitest'
+import { closedSource, ofShop, sourceSketch } from '../support/closed-source'
+import { statedCluster } from '../support/stated-cluster'
+
+const objects = ['--from', './cluster.yaml']
+const udp = 'ports: [{port: 53, protocol: UDP}]'
+const inNamespace = (name: string, labels: string): string =>
+  `{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ${name}}}, podSelector: {matchLabels: {${labels}}}}`
+const kubeDns = inNamespace('kube-system', 'k8s-app: kube-dns')
+
+const policy = (name: string, spec: string): string =>
+  `---\napiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: ${name}, namespace: shop}\nspec: {${spec}}\n`
+
+const dnsPod = `---
+apiVersion: v1
+kind: Pod
+metadata: {namespace: kube-system, name: coredns, labels: {k8s-app: kube-dns, app: coredns}}
+spec: {nodeName: a, containers: [{name: c, image: x}]}
+status: {phase: Running, podIP: 10.244.9.9}
+`
+
+const adminPolicy = `---
+apiVersion: policy.networking.k8s.io/v1alpha1
+kind: AdminNetworkPolicy
+metadata: {name: dns}
+spec:
+  priority: 10
+  subject: {namespaces: {}}
+  egress: [{action: Allow, to: [{pods: ${kubeDns}}], ports: [{portNumber: {protocol: UDP, port: 53}}]}]
+`
+
+function closedByHand(egress: string, { files = '', cluster = '' } = {}) {
+  const shop = statedCluster({ ...sourceSketch, objects: dnsPod + cluster })
+  const defaultDeny = policy('deny', `podSelector: {}, policyTypes: [Ingress, Egress], egress: [${egress}]`)
+  shop.write('policies/shop/ours.yaml', defaultDeny + files)
+  const allow = (server = 'shop/api:8080', words = objects) =>
+    shop.run('policy', 'allow', 'shop/web', server, './policies', ...words)
+  return { ...shop, allow }
+}
+
+describe('a handwritten default deny without DNS', () => {
+  test('fails the call with and without objects, until the printed commands have run', async () => {
+    const shop = closedByHand('')
+    const { code, out } = await shop.allow()
+    expect([code, out]).toEqual([1, expect.stringContaining('denies the DNS queries of shop/web')])
+    expect((await shop.allow('shop/api:8080', [])).code).toBe(1)
+    const servers = [...out.matchAll(/policy allow shop\/web '?([^' ]+)/g)].map(([, server]) => server)
+    expect(servers).toEqual(['kube-system/k8s-app=kube-dns:53/UDP', 'kube-system/k8s-app=kube-dns:53'])
+    for (const server of servers) expect((await shop.allow(server, [])).code).toBe(0)
+    expect([(await shop.allow()).code, (await shop.allow('shop/api:8080', [])).code]).toEqual([0, 0])
+    expect(await shop.evaluate('shop/deploy/web', '10.244.9.9:53', '--proto', 'udp')).toBe(0)
+  })
+
+  test('does not affect a call to an address, or the check of the directory', async () => {
+    const shop = closedByHand('')
+    await shop.allow()
+    expect((await shop.allow('10.20.0.0/22:5432')).code).toBe(0)
+    expect((await shop.run('policy', 'compile', './policies', '--check', ...objects)).code).toBe(0)
+  })
+
+  test('is only a warning with dns=none, which a write keeps', async () => {
+    const shop = closedByHand('')
+    await shop.allow()
+    shop.write(ofShop, shop.read(ofShop).replace('egress=handwritten', 'egress=handwritten dns=none'))
+    expect(await shop.allow('shop/db:8080')).toMatchObject({ code: 0, out: expect.stringContaining('DNS queries') })
+    expect(shop.read(ofShop)).toContain('dns=none')
+  })
+})
+
+test.each([
+  ['cluster DNS', `{to: [${kubeDns}], ${udp}}`, 0],
+  ['any server on port 53', `{${udp}}`, 0],
+  ['every pod', '{to: [{namespaceSelector: {}}]}', 0],
+  ['a cache on the node', `{to: [{ipBlock: {cidr: 169.254.20.10/32}}], ${udp}}`, 0],
+  ['another label of the DNS pods', `{to: [${inNamespace('kube-system', 'app: coredns')}], ${udp}}`, 0],
+  ['a label that the DNS pods lack', `{to: [${inNamespace('kube-system', 'app: dns')}], ${udp}}`, 1],
+  ['cluster DNS over TCP only', `{to: [${kubeDns}], ports: [{port: 53}]}`, 1],
+  ['the DNS label in the own namespace', `{to: [{podSelector: {matchLabels: {k8s-app: kube-dns}}}], ${udp}}`, 1],
+])('a handwritten rule for %s (%s) gives status %i', async (_name, rule, status) => {
+  expect((await closedByHand(rule).allow()).code).toBe(status)
+})
+
+test.each([['files'], ['cluster']])('a cluster-wide policy in the %s admits the lookup', async (place) => {
+  expect(await closedByHand('', { [place]: adminPolicy }).allow()).toMatchObject({ code: 0 })
+})
+
+test('a DNS rule for labels that no file shows is a doubt, until the objects decide', async () => {
+  const files = policy('dns', `podSelector: {matchLabels: {dns: 'yes'}}, policyTypes: [Egress], egress: [{${udp}}]`)
+  const shop = closedByHand('', { files })
+  expect([(await shop.allow()).code, (await shop.allow('shop/api:8080', [])).code]).toEqual([1, 3])
+})
+
+test("a handwritten rule for the platform's own DNS serves a call, and a denial of every pod spares it", async () => {
+  const shop = await closedSource()
+  const rule = `{to: [${inNamespace('dns', 'app: resolver')}], ports: [{port: 5353, protocol: UDP}]}`
+  shop.write(
+    'policies/lab/ours.yaml',
+    policy('deny', `podSelector: {}, policyTypes: [Egress], egress: [${rule}]`).replace('shop', 'lab'),
+  )
+  shop.write(
+    'policies/lab/portolan-access.txt',
+    'format 3\nplatform | kind=NetworkPolicy dns=dns/app=resolver dns_ports=5353,5353/UDP\nnamespace lab | ingress=open egress=handwritten\n',
+  )
+  expect(await shop.allow('lab/app=job', 'internet:443')).toMatchObject({ code: 0 })
+  expect(await shop.block('lab/*', '*')).toMatchObject({ code: 0 })
+  expect(shop.read('policies/lab/ours.yaml')).toContain('resolver')
+})
