@@ -68,6 +68,24 @@ describe.each([
   })
 })
 
+test("a mistake in another team's file stops a command only if that file names this team", async () => {
+  const { append, policy } = await repositoryOf(teams)
+  append('policies/payments/portolan-access.txt', 'never payments/web -> internet')
+  expect(await policy('compile', 'policies/shop')).toMatchObject({ code: 0 })
+  append('policies/payments/portolan-access.txt', 'never shop/* -> payments/db')
+  expect(await policy('compile', 'policies/shop')).toMatchObject(refusal('belongs in portolan-decisions.txt'))
+})
+
+test.each([
+  ['policies/payments', 'shop/* -> internet'],
+  ['policies', '* -> internet'],
+])('without Git, a guarantee in %s stops a command', async (directory, pattern) => {
+  const { root, never, policy } = await repositoryOf(teams)
+  rmSync(join(root, '.git'), { recursive: true })
+  never(directory, pattern)
+  expect(await policy('allow shop/web internet:443', 'policies/shop')).toMatchObject(refusal(pattern))
+})
+
 describe('a connection to another team', () => {
   test.each(['allow', 'block', 'remove'])('makes policy %s name the directory of both', async (verb) => {
     const { root, policy } = await repositoryOf({ 'teams/front': 'shop', 'teams/money': 'payments' })

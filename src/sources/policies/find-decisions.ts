@@ -25,7 +25,7 @@ import { isExactFile } from '../path-spelling'
 import { rejectUnreachable } from '../policy-directory'
 import { type Boundary, isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
-import { isUntrusted, parentsOf } from './find-root'
+import { isUntrusted, listAroundRoot, parentsOf } from './find-root'
 import type { GroupedRepository } from './group-pieces'
 import { isFile, type Piece } from './trace-policies'
 
@@ -41,7 +41,7 @@ export type DecisionsFinder = {
   /** The same as a path. The access file of the directory itself also gets each new namespace. */
   readonly directoryOfLines: (namespace: string) => string | undefined
   readonly atRoot: () => StoredFile
-  /** The files of the repository outside the directory, without those of tests and examples. */
+  /** The files of other teams or clusters outside the directory, without those of tests and examples. */
   readonly outside: () => readonly StoredFile[]
   /** The files without a namespace in the parents of the directory. They apply to everything below them. */
   readonly above: () => readonly StoredFile[]
@@ -104,7 +104,8 @@ export async function openDecisions(
     below.find((path) => below.length === 1 && !isAtRoot(path) && namespacesAt(path).length > 1)
   return {
     outside: once(() => {
-      const paths = (layout?.textFiles ?? []).filter(
+      const around = listAroundRoot(root, isReviewFile).filter((path) => !isWithin(root, path))
+      const paths = [...(layout?.textFiles ?? []), ...around].filter(
         (path) => isReviewFile(path) && !isWithin(directory, path) && !isSideline(relative(root, dirname(path))),
       )
       const spelled = paths.map((path) => decisionsPathOf(join(root, relative(root, path))))

@@ -23,10 +23,10 @@ export async function findRoot(directory: string): Promise<string> {
   const gitRoot = findGitRoot(root)
   // A repository of dotfiles is no reason to read the whole home directory.
   if (isUntrusted() || (gitRoot !== undefined && gitRoot !== resolve(homedir()))) return gitRoot ?? root
-  const parents = parentsOf(root, maxLevels).filter((one) => !isWithin(one, homedir()) && !isWithin(one, tmpdir()))
+  const parents = parentsOf(root, maxLevels).filter(mayBeProject)
   let around = { top: root, files: [] as readonly string[] }
   for (const top of parents) {
-    const files = listYaml(top)
+    const files = listFiles(top, (name) => /\.ya?ml$|^Kustomization$/.test(name))
     if (files === undefined) break
     around = { top, files }
   }
@@ -38,6 +38,14 @@ export async function findRoot(directory: string): Promise<string> {
         while (![from, to, base].every((one) => isWithin(root, one))) root = dirname(root)
   }
   return root
+}
+
+const mayBeProject = (directory: string): boolean => !isWithin(directory, homedir()) && !isWithin(directory, tmpdir())
+
+/** Without Git, a directory that nothing refers to is its own root. The other teams then have their files below its parent. */
+export function listAroundRoot(root: string, isWanted: (name: string) => boolean): readonly string[] {
+  if (isUntrusted() || findGitRoot(root) !== undefined || !mayBeProject(dirname(resolve(root)))) return []
+  return listFiles(dirname(resolve(root)), isWanted) ?? []
 }
 
 /** Returns the directory, and then up to `count` of its parents. */
@@ -66,15 +74,15 @@ async function linksOf(from: string): Promise<readonly Link[]> {
   })
 }
 
-/** Lists the YAML files below a directory, or returns undefined if the tree is too large to search. */
-function listYaml(top: string): readonly string[] | undefined {
+/** Lists the wanted files below a directory, or returns undefined if the tree is too large to search. */
+function listFiles(top: string, isWanted: (name: string) => boolean): readonly string[] | undefined {
   const [files, queue] = [[] as string[], [top]]
   let count = 0
   for (const parent of queue)
     for (const entry of entriesOf(parent)) {
       if (++count > maxEntries) return undefined
       if (entry.isDirectory() && !/^\.|^node_modules$/.test(entry.name)) queue.push(join(parent, entry.name))
-      else if (entry.isFile() && /\.ya?ml$|^Kustomization$/.test(entry.name)) files.push(join(parent, entry.name))
+      else if (entry.isFile() && isWanted(entry.name)) files.push(join(parent, entry.name))
     }
   return files
 }

@@ -135,7 +135,7 @@ export async function openPolicies(
   const opened = await readDirectory(given, options, only)
   const rejectPart = (files: readonly StoredFile[]): void => {
     const own = files.filter(({ path }) => isWithin(given, path))
-    rejectPartOfCluster(opened.repository, { own, outside: opened.decisions.outside(), ends })
+    rejectPartOfCluster(opened.repository, { given, own, outside: opened.decisions.outside(), ends })
   }
   // Nobody can repair the base of a change.
   const isBase = options.tree !== undefined && options.base === undefined

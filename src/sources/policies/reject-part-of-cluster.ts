@@ -3,7 +3,7 @@
  * nothing proves that both belong to one cluster. So those files are neither applied nor edited, and the user chooses the directory.
  */
 
-import { badArgument, undefinedOnError } from '#base/failure'
+import { badArgument, errorMessageOf, undefinedOnError } from '#base/failure'
 import { isGlob, matchesGlob } from '#base/glob'
 import { namespaceOfDirectory } from '#base/portable-name'
 import { shellCommand } from '#base/shell-command'
@@ -26,6 +26,8 @@ import { isFile } from './trace-policies'
 
 /** `ends` has the namespaces of the connection that the command is about, as globs. */
 type DirectoryPart = {
+  /** The directory as the user named it. */
+  readonly given: string
   readonly own: readonly StoredFile[]
   readonly outside: readonly StoredFile[]
   readonly ends: readonly string[]
@@ -36,16 +38,19 @@ type Statements = {
   readonly namespaces: readonly string[]
   readonly rows: readonly StoredRow[]
   readonly guarantees: readonly StatedPattern[]
+  /** Set if the file cannot be parsed. */
+  readonly mistake?: string
 }
 
-export function rejectPartOfCluster(repository: GroupedRepository, { own, outside, ends }: DirectoryPart): void {
+export function rejectPartOfCluster(repository: GroupedRepository, { given, own, outside, ends }: DirectoryPart): void {
   const { root, directory, entryPoints } = repository
   const rendered = entryPoints.filter(({ isRelated, isPlain }) => isRelated && !isPlain)
-  const isDeployedWithIt = ({ path }: StoredFile): boolean => rendered.some((entry) => readsBelow(entry, dirname(path)))
+  const isDeployedWithIt = ({ path }: StoredFile): boolean =>
+    isWithin(root, path) && rendered.some((entry) => readsBelow(entry, dirname(path)))
   if (outside.every(isDeployedWithIt)) return
-  const [ours, others] = [own.flatMap(statementsIn), outside.flatMap(statementsIn)]
+  const [ours, others] = [own.map(statementsIn), outside.map(statementsIn)]
   if (ours.every(({ namespaces }) => namespaces.length === 0)) return
-  const parents = parentsOf(resolve(directory)).filter((one) => isWithin(root, one))
+  const parents = parentsOf(resolve(directory)).filter((one) => isWithin(dirname(resolve(root)), one))
   const settled = parents.findIndex((one) => isFile(join(one, settingsFileName)))
   const cluster = (settled < 0 ? parents : parents.slice(0, settled + 1)).findLast(
     (parent) => !hasSeveralClusters(repository, parent, [...ours, ...others]),
@@ -53,27 +58,28 @@ export function rejectPartOfCluster(repository: GroupedRepository, { own, outsid
   for (const other of others) {
     const { path } = other.file
     if (cluster === undefined || !isWithin(cluster, path) || isDeployedWithIt(other.file)) continue
-    const isInherited = other.namespaces.length === 0 && isWithin(dirname(path), directory)
+    const isInherited = other.namespaces.length === 0 && isWithin(root, path) && isWithin(dirname(path), directory)
     const cause = isInherited ? undefined : findDependency(ours, other, ends)
     if (cause === undefined) continue
     const common = join(root, relative(root, parents.find((one) => isWithin(one, path)) ?? cluster))
     throw badArgument(
       [
-        `nothing was done, because the result depends on a file outside ${directory}:`,
+        `nothing was done, because the result depends on a file outside ${given}:`,
         `  ${cause}`,
         shellCommand`If both belong to one cluster, name the directory that has both: ${common}`,
-        shellCommand`If this directory is a whole cluster, create the empty file ${join(directory, settingsFileName)}`,
+        shellCommand`If this directory is a whole cluster, create the empty file ${join(given, settingsFileName)}`,
       ].join('\n'),
     )
   }
 }
 
-/** A broken file is reported by the commands that read it. */
-function statementsIn(file: StoredFile): readonly Statements[] {
-  const access = undefinedOnError(() => parseAccessOf(file))
-  const patterns = undefinedOnError(() => parseDecisionsOf(file))?.patterns ?? []
-  const guarantees = patterns.filter(({ verb }) => verb === 'deny')
-  return access === undefined ? [] : [{ file, namespaces: access.namespaces, rows: access.rows, guarantees }]
+function statementsIn(file: StoredFile): Statements {
+  const { namespaces = [], rows = [] } = undefinedOnError(() => parseAccessOf(file)) ?? {}
+  try {
+    return { file, namespaces, rows, guarantees: parseDecisionsOf(file).patterns.filter(({ verb }) => verb === 'deny') }
+  } catch (error) {
+    return { file, namespaces, rows, guarantees: [], mistake: errorMessageOf(error) }
+  }
 }
 
 /** A cluster has one version of the lines of a namespace, and of each workload and policy. */
@@ -95,11 +101,16 @@ function findDependency(ours: readonly Statements[], other: Statements, ends: re
   const [end] = named(ends, other.namespaces)
   if (end !== undefined) return `${path} has the lines of ${end}`
 
+  if (other.mistake !== undefined) {
+    const words = `${other.file.access} ${other.file.text}`.split(/[^a-z\d-]+/)
+    return [...namespaces, ...ends].some((name) => words.includes(name)) ? other.mistake : undefined
+  }
   const peers = [...new Set([...ends, ...rows.flatMap(namespacesOfRow)])]
-  // Every cluster has pods that `*` matches. So only a name links two directories, or the layout that a review writes.
+  // Every cluster has pods that `*` matches. So only a name links two directories, or their layout.
   const isLinked =
     named([...other.rows.flatMap(namespacesOfRow), ...other.guarantees.flatMap(endsOf)], namespaces).length > 0 ||
     named(peers, other.namespaces).length > 0 ||
+    ours.some(({ file }) => isWithin(dirname(path), file.path)) ||
     (isNamedAfterNamespace(other) && ours.some(isNamedAfterNamespace))
   if (!isLinked) return undefined
   const concernsUs = (globs: readonly string[]): boolean =>
