@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { badArgument } from '#base/failure'
+import type { Report } from '#diagnosis/context/report'
 import type { MatrixChange } from '#network/policy/matrix/diff-matrices'
 import { printDiffCsv, printDiffMarkdown, printDiffText } from '#network/policy/matrix/print-matrix'
 import { type DiffSide, queryDiff } from '#query/policy/diff'
@@ -60,7 +61,7 @@ async function runDiff(io: Io, [before, after]: readonly [string, string], optio
   })
   const { result, findings, status } = queryDiff(await read(before, after), await read(after, before), options)
   printFindings(io, withoutPlaceholderNotes(findings))
-  io.out(print(io, result, options.output))
+  io.out(print(io, { result, status }, options.output))
   return exitCodes[status]
 }
 
@@ -86,10 +87,15 @@ function sideOf(path: string, { kubeconfig, context, namespace: _filter, ...opti
   }
 }
 
-function print(io: Io, changes: readonly MatrixChange[], output: DiffOptions['output']): string {
+function print(
+  io: Io,
+  { result: changes, status }: Pick<Report<readonly MatrixChange[]>, 'result' | 'status'>,
+  output: DiffOptions['output'],
+): string {
   switch (output) {
     case 'text':
-      return changes.length === 0 ? 'no connection differs\n' : wrapProse(io, printDiffText(changes))
+      if (changes.length > 0) return wrapProse(io, printDiffText(changes))
+      return status === 'ok' ? 'no connection differs\n' : 'it is unknown whether a connection differs\n'
     case 'json':
     case 'yaml':
       return printData(changes, output)

@@ -23,9 +23,11 @@ export function queryDiff(before: DiffSide, after: DiffSide, request: MatrixRequ
     { file: before.name, matrix: old.matrix },
     { file: after.name, matrix: next.matrix },
   )
+  const hasWorkloads = [old, next].some(({ matrix }) => matrix.workloads.length > 0)
+  const isUnknown = !hasWorkloads || [old.status, next.status].includes('unknown')
   return {
     result,
-    status: [old.status, next.status].includes('unknown') ? 'unknown' : result.length > 0 ? 'failed' : 'ok',
+    status: isUnknown ? 'unknown' : result.length > 0 ? 'failed' : 'ok',
     findings: withoutTwins([...old.findings, ...next.findings, ...empty]),
   }
 }
