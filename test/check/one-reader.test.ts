@@ -35,6 +35,24 @@ test('the policy commands use the namespace that an Application sets', async () 
   expect((await run('policy', 'diff', './old', './new')).out).toContain('shop/web')
 })
 
+test('policy diff is unknown if neither side has a workload', async () => {
+  const run = versions({ 'policy.yaml': noEgress }, { 'policy.yaml': noEgress.replace('Egress', 'Ingress') })
+  expect(await run('policy', 'diff', './old', './new')).toMatchObject({
+    code: 3,
+    out: 'it is unknown whether a connection differs\n',
+  })
+})
+
+test('a command that finds no workload names the chart that does not render', async () => {
+  const run = versions({
+    'Chart.yaml': 'apiVersion: v2\nname: shop\nversion: 1.0.0\n',
+    'templates/web.yaml': '{{ broken }',
+  })
+  const { code, err } = await run('policy', 'compile', './new', '--close', 'shop')
+  expect(code).toBe(2)
+  expect(err).toMatch(/^warning: .*helm/)
+})
+
 test('an Argo Rollout is a workload', async () => {
   const run = versions({ 'web.yaml': web.replace('apps/v1\nkind: Deployment', 'argoproj.io/v1alpha1\nkind: Rollout') })
   expect((await run('policy', 'reach', 'shop/web -> internet', '--from', './new')).out).toMatch(/^ALLOWED/)

@@ -20,7 +20,7 @@ import { relative } from '#system/paths'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
 import type { Io } from '../io'
 import { namesObjects } from './names-objects'
-import { type OwnObjectFlags, type OwnObjects, readOwnObjects } from './read-own-objects'
+import { hasWorkloads, type OwnObjectFlags, type OwnObjects, readManifestsIn } from './read-own-objects'
 
 /** `manifests` is the result of `findManifests`. */
 export type ObjectPlaces = Pick<ReadOptions, 'parse' | 'readBytes'> & {
@@ -50,7 +50,7 @@ export async function readKnownObjects(
   const pair = ends?.length === 2 ? ends : undefined
   if (namesObjects(flags)) return knownObjectsAmong(io, flags, { objects: await readNamed() }, pair)
   const select = pair && ((all: readonly RawObject[]) => objectsOfEnds(all, pair))
-  const own = await readManifests(manifests ?? directory, { ...flags, ...reading, select })
+  const own = await readManifests(io, manifests ?? directory, { ...flags, ...reading, select })
   return knownObjectsAmong(io, flags, own ?? { objects: isRequired ? await readCluster() : undefined }, pair)
 }
 
@@ -89,11 +89,15 @@ export function knownObjectsIn(context: Context): KnownObjects {
 }
 
 /** A directory with only policies can be part of a repository that has the workloads. */
-async function readManifests(directory: string, flags: OwnObjectFlags): Promise<OwnObjects | undefined> {
-  const own = await orNothing(readOwnObjects(directory, flags))
-  if (own !== undefined) return own
+async function readManifests(io: Io, directory: string, flags: OwnObjectFlags): Promise<OwnObjects | undefined> {
+  const own = await orNothing(readManifestsIn(directory, flags))
+  if (own !== undefined && hasWorkloads(own)) return own
   const root = await findRoot(directory)
-  return relative(root, directory) === '' ? undefined : orNothing(readOwnObjects(root, flags))
+  const ofRoot = relative(root, directory) === '' ? own : await orNothing(readManifestsIn(root, flags))
+  if (ofRoot !== undefined && hasWorkloads(ofRoot)) return ofRoot
+  // The workloads can be in a chart or a kustomization that does not render.
+  for (const doubt of (ofRoot ?? own)?.doubts ?? []) io.err(`warning: ${escapeControlCharacters(doubt)}\n`)
+  return undefined
 }
 
 /** The command then says what it could not check. */

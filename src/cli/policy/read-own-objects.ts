@@ -24,21 +24,42 @@ export type OwnObjectFlags = Pick<ReadOptions, 'charts' | 'download' | 'values' 
 
 /** `doubts` name what could not be read. `loadAll` is set if `objects` has only a selection. */
 export type OwnObjects = {
+  readonly path: string
   readonly objects: LoadedObjects
   readonly doubts: readonly string[]
   readonly loadAll: (() => LoadedObjects) | undefined
 }
 
 /**
- * Reads the cluster's objects from the repository itself.
- * For a change, the objects are those of its base.
- * With `namesRoot`, the error for a directory without workloads has the review of the repository around it.
+ * Reads the cluster's objects from the repository itself. It throws if they have no workload.
+ * With `namesRoot`, that error has the review of the repository around the directory.
  */
 export async function readOwnObjects(
   directory: string,
   flags: OwnObjectFlags,
   { namesRoot = false } = {},
 ): Promise<OwnObjects> {
+  const own = await readManifestsIn(directory, flags)
+  if (hasWorkloads(own)) return own
+  throw badArgument(
+    [
+      `the review needs the workloads that the policies select, and the directory '${own.path}' has no manifest of a Deployment or another workload`,
+      ...own.doubts,
+      ...[...own.objects.cluster.gaps.keys()].slice(0, 3),
+      ...(namesRoot ? await adviceOnRoot(directory, flags) : []),
+      'To read the workloads from your cluster, add --context NAME.',
+      'To read them from manifests in another directory, add --from PATH.',
+      'To review recorded traffic, add --broker or --flows FILE.',
+    ].join('\n'),
+  )
+}
+
+export function hasWorkloads({ objects: { cluster } }: OwnObjects): boolean {
+  return cluster.pods.size + cluster.workloads.size > 0
+}
+
+/** For a change, the objects are those of its base. */
+export async function readManifestsIn(directory: string, flags: OwnObjectFlags): Promise<OwnObjects> {
   const { base, charts, download, values, parse, readBytes } = flags
   const trees = base === undefined ? undefined : await pairTrees(base, directory)
   const path = trees?.base.directory ?? directory
@@ -59,23 +80,10 @@ export async function readOwnObjects(
   const read = await source(progressFromOptions({}))
   const selected = flags.select?.(read.value) ?? read.value
   const objects = loadObjects(read, selected)
-  const { cluster, findings } = objects
-  const doubts = findings
+  const doubts = objects.findings
     .filter(({ code }) => code === 'source.unit-skipped' || code === 'source.unresolved-variable')
     .map(({ origin, message, hint }) => `${origin ? `${origin.file}: ` : ''}${message}${hint ? `; ${hint}` : ''}`)
-  if (cluster.pods.size + cluster.workloads.size === 0)
-    throw badArgument(
-      [
-        `the review needs the workloads that the policies select, and the directory '${path}' has no manifest of a Deployment or another workload`,
-        ...doubts,
-        ...[...cluster.gaps.keys()].slice(0, 3),
-        ...(namesRoot ? await adviceOnRoot(directory, flags) : []),
-        'To read the workloads from your cluster, add --context NAME.',
-        'To read them from manifests in another directory, add --from PATH.',
-        'To review recorded traffic, add --broker or --flows FILE.',
-      ].join('\n'),
-    )
-  return { objects, doubts, loadAll: selected.length < read.value.length ? () => loadObjects(read) : undefined }
+  return { path, objects, doubts, loadAll: selected.length < read.value.length ? () => loadObjects(read) : undefined }
 }
 
 function loadObjects({ value, findings, gaps = [] }: ParsedText, selected = value): LoadedObjects {
@@ -88,15 +96,12 @@ async function adviceOnRoot(directory: string, flags: OwnObjectFlags): Promise<r
   if (relative(top, directory) === '') return []
   const root = relative('.', top) || '.'
   const base = flags.base && (await findRoot(flags.base))
-  const hasWorkloads = await readOwnObjects(root, { ...flags, ...(base && { base }) }).then(
-    () => true,
-    () => false,
-  )
+  const isReviewable = await readManifestsIn(root, { ...flags, ...(base && { base }) }).then(hasWorkloads, () => false)
   const command = [
     shellCommand`portolan policy review ${root}`,
     flags.allNamespaces ? ' -A' : '',
     flags.namespace === undefined ? '' : shellCommand` -n ${flags.namespace}`,
     base ? shellCommand` --base ${base}` : '',
   ].join('')
-  return hasWorkloads ? [`The repository around it has workloads. To review that, run: ${command}`] : []
+  return isReviewable ? [`The repository around it has workloads. To review that, run: ${command}`] : []
 }
