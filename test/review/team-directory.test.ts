@@ -178,3 +178,16 @@ describe('another cluster stops nothing', () => {
     expect(await policy('allow shop/web internet:443', 'prod')).toMatchObject({ code: 0 })
   })
 })
+
+test.each(['compile', 'compile --check', 'print', 'allow shop/db shop/web:80'])(
+  'policy %s refuses two files with the lines of one namespace',
+  async (command) => {
+    const { append, policy, files } = await repositoryOf({ 'apps/web': 'shop' })
+    append('apps/db/portolan-access.txt', 'namespace shop', 'allow shop/db -> shop/web:8080')
+    const before = files()
+    const result = await policy(command, 'apps')
+    expect(result).toMatchObject(refusal('several files have the line "namespace shop"'))
+    expect(result.err).toMatch(/apps\/db\/portolan-access\.txt\n.*apps\/web\/portolan-access\.txt/)
+    expect(files()).toEqual(before)
+  },
+)

@@ -1,6 +1,7 @@
 /** Refuses the files that cannot mean what they say: a line that no namespace reads, a namespace without DNS, and lost lines or decisions. */
 
 import { matchesGlob } from '#base/glob'
+import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import { refOf } from '#objects/model/meta'
@@ -39,10 +40,28 @@ export function rejectBrokenFiles(workspace: Workspace, namespaces: readonly str
 }
 
 const problemsOf = memoize((workspace: Workspace) => [
+  ...dividedNamespacesOf(workspace),
   ...misplacedLinesOf(workspace),
   ...unknownDnsOf(workspace),
   ...lostGuaranteesOf(workspace),
 ])
+
+/** The policies of a namespace are compiled from one file, so the lines of a second would have no effect. */
+function dividedNamespacesOf(workspace: Workspace): readonly FileProblem[] {
+  const lines = ownFilesOf(storeOf(workspace)).flatMap((file) =>
+    parseAccessOf(file).namespaces.map((namespace) => ({ namespace, path: accessPathOf(file.path) })),
+  )
+  return [...groupBy(lines, ({ namespace }) => namespace)].flatMap(([namespace, own]) => {
+    if (own.length < 2) return []
+    const message = [
+      `several files have the line "namespace ${namespace}", and its policies can follow only one:`,
+      ...own.map(({ path }) => `  ${path}`).sort(),
+      `If they belong to one cluster, move the lines of ${namespace} into one of them.`,
+      'Otherwise name the directory of one cluster, or add the other files to exclude in .portolan.yaml.',
+    ].join('\n')
+    return { namespaces: [namespace], message }
+  })
+}
 
 /** A file governs only its namespaces, unless it has none. */
 function misplacedLinesOf(workspace: Workspace): readonly FileProblem[] {
