@@ -233,6 +233,11 @@ describe('policy remove --workload', () => {
     expect(mill.read('portolan-access.txt')).not.toContain('sifter')
   })
 
+  test('offers no label that no line has', async () => {
+    const refused = await remove(await importedMill(), 'mill/absent')
+    expect(refused).toMatchObject({ code: 2, err: expect.stringContaining('--old-labels KEY=VALUE') })
+  })
+
   test('offers the labels that may have been those of a workload, and changes nothing', async () => {
     const mill = await importedMill()
     mill.remove('apps/mill/sifter.yaml')

@@ -75,7 +75,7 @@ export function requireFormerLines(input: PodsInput, end: WorkloadEnd): readonly
     [
       `${problem}${hint ?? ''}`,
       ...(offered.length === 0 ? [] : [`Lines select ${joinWithLimit(offered, 5)}, which no pod of the input has.`]),
-      `If lines select it by labels, repeat the command with those of its pods, as in: --old-labels ${example || `app=${end.name}`}`,
+      `If lines select it by labels, repeat the command with all labels of its pods, as in: --old-labels ${example || 'KEY=VALUE,KEY=VALUE'}`,
     ].join('\n'),
   )
 }
