@@ -32,7 +32,7 @@ type MatrixCommandOptions = ContextFlags & {
 }
 
 export function addPolicyMatrix(policy: Command, { io, end }: CommandContext): void {
-  const command = policy.command('matrix').description('List every connection that network policies allow')
+  const command = policy.command('matrix').description('List the allowed connections between different workloads')
   addEngineOptions(addRepositoryOptions(addObjectOptions(command)))
     .option('--services', 'Include Service ports that have reachable backends')
     .option('--ingress', 'Include Ingress and Gateway API routes as sources')
