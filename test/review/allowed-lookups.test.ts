@@ -1,6 +1,6 @@
 /** `policy allow` is not OK while the client cannot resolve the name of its server. */
 import { describe, expect, test } from 'vitest'
-import { closedSource, ofShop, sourceSketch } from '../support/closed-source'
+import { closedSource, sourceSketch } from '../support/closed-source'
 import { statedCluster } from '../support/stated-cluster'
 
 const objects = ['--from', './cluster.yaml']
@@ -58,14 +58,25 @@ describe('a handwritten default deny without DNS', () => {
     expect((await shop.allow('10.20.0.0/22:5432')).code).toBe(0)
     expect((await shop.run('policy', 'compile', './policies', '--check', ...objects)).code).toBe(0)
   })
+})
 
-  test('is only a warning with dns=none, which a write keeps', async () => {
-    const shop = closedByHand('')
-    await shop.allow()
-    shop.write(ofShop, shop.read(ofShop).replace('egress=handwritten', 'egress=handwritten dns=none'))
-    expect(await shop.allow('shop/db:8080')).toMatchObject({ code: 0, out: expect.stringContaining('DNS queries') })
-    expect(shop.read(ofShop)).toContain('dns=none')
-  })
+test.each([
+  ['no rule', '', 1],
+  ['a rule for TCP only', `{to: [${kubeDns}], ports: [{port: 53}]}`, 1],
+  ['a rule for UDP only', `{to: [${kubeDns}], ${udp}}`, 0],
+  ['a cache on the node', `{to: [{ipBlock: {cidr: 169.254.20.10/32}}], ${udp}}`, 0],
+])('dns=none from an import does not change the verdict on %s', async (_name, rule, status) => {
+  const shop = closedByHand(rule)
+  expect(await shop.run('policy', 'import', './policies', ...objects)).toMatchObject({ code: 0 })
+  expect(shop.read('policies/portolan-access.txt')).toContain('dns=none')
+  expect((await shop.allow()).code).toBe(status)
+})
+
+test('the printed command repairs the lookups of a namespace with dns=none', async () => {
+  const shop = closedByHand('')
+  await shop.run('policy', 'import', './policies', ...objects)
+  await shop.allow('kube-system/k8s-app=kube-dns:53/UDP')
+  expect((await shop.allow()).code).toBe(0)
 })
 
 test.each([

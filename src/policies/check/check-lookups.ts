@@ -49,8 +49,6 @@ export function checkLookups(files: CheckedFiles, pattern: Pattern): readonly Pa
       namespace: line.name,
       queries,
     }
-    // With `dns=none`, the file says that its pods have no DNS.
-    if (line.lacksDns) return { notes: [conflict] }
     return result === 'fails' ? { conflicts: [conflict] } : { doubts: [{ kind: 'possible', conflict }] }
   })
 }

@@ -203,7 +203,6 @@ export type LineNote =
   /** A typed denial leaves a narrower line open. */
   | ({ readonly kind: 'spared' } & LineLeftOpen)
   | WayFails
-  | LookupFails
   | Unfinished
   | LabelsDiffer
   /** An imported line has only one half of its connection. */

@@ -40,11 +40,6 @@ export function chooseContext(old: AccessFile, content: AccessContent, lines: re
     known.find((one) => [...namespaces.values()].some((line) => hasDns(line, one))) ??
     old.context.platform.dns ??
     given.dns
-  // Beside another policy's default deny, no rule shows `dns=none`, so it stays as a person has typed it.
-  const lacksDns = (line: NamespaceLine): boolean => {
-    const typed = old.context.namespaces.get(line.name)
-    return line.egress === 'closed' ? !hasDns(line, dns) : typed?.egress === line.egress && typed.lacksDns === true
-  }
   const addressesOf = (
     kind: 'nodes' | 'api-server',
     present: readonly AccessEnd[] | undefined,
@@ -59,7 +54,12 @@ export function chooseContext(old: AccessFile, content: AccessContent, lines: re
   const { nodes = given.nodes, apiServers = given.apiServers } = old.context.platform
   return {
     platform: { ...given, dns, nodes: addressesOf('nodes', nodes), apiServers: addressesOf('api-server', apiServers) },
-    namespaces: new Map([...namespaces].map(([name, line]) => [name, { ...line, lacksDns: lacksDns(line) }])),
+    namespaces: new Map(
+      [...namespaces].map(([name, line]) => [
+        name,
+        { ...line, lacksDns: line.egress === 'closed' && !hasDns(line, dns) },
+      ]),
+    ),
     workloads: withFields(
       old,
       content,

@@ -169,10 +169,7 @@ function layOutConflict(conflict: LineConflict, { action, commandOf, directory }
   })
   if (conflict.kind === 'successor-lacks') return [...cause, ...layOutLackedLine(conflict, directory)]
   if (conflict.kind === 'wrong-end') return [...cause, ...layOutMeant(conflict, commandOf)]
-  if (conflict.kind === 'lookup-fails') {
-    const choice = `If no pod of ${conflict.namespace} needs DNS, add the field dns=none to its namespace line instead.`
-    return [...cause, ...layOutQueries(conflict, commandOf), ...field('', [choice])]
-  }
+  if (conflict.kind === 'lookup-fails') return [...cause, ...layOutQueries(conflict, commandOf)]
   if ('connection' in action) return cause
   if (conflict.kind === 'end-denies')
     return [...cause, fix('Allow it at both ends:', 'allow'), fix('Or block it at both:', 'block', '')]
@@ -196,11 +193,11 @@ function layOutWarning(warning: LineWarning, layout: LinesLayout): readonly Bloc
   if (warning.kind === 'line-stays') return layOutStayingLine(warning.connection, layout.directory)
   if (layout.action.kind === 'remove' && warning.kind === 'possible' && warning.conflict.kind === 'rule-admits')
     return field('Unchecked', [wordAdmittingRule(warning.conflict, false), settlingAdvice])
-  const found = warning.kind === 'possible' ? warning.conflict : warning
+  const found = warning.kind === 'possible' ? warning.conflict : undefined
   return [
     ...field(warningLabels[warning.kind] ?? 'Warning', wordWarning(warning, layout)),
-    ...(found.kind === 'wrong-end' ? layOutMeant(found, layout.commandOf) : []),
-    ...(found.kind === 'lookup-fails' ? layOutQueries(found, layout.commandOf) : []),
+    ...(found?.kind === 'wrong-end' ? layOutMeant(found, layout.commandOf) : []),
+    ...(found?.kind === 'lookup-fails' ? layOutQueries(found, layout.commandOf) : []),
   ]
 }
 
@@ -218,7 +215,6 @@ function wordWarning(
     case 'way-fails':
       return [wordFailingWay(warning)]
     case 'unfinished':
-    case 'lookup-fails':
       return wordConflict(warning)
     case 'half':
       return wordConflict(warning.conflict)
