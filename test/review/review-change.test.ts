@@ -297,6 +297,15 @@ describe('a Service with a named target port', () => {
     expect((await judge()).status).toBe('not-ready')
   })
 
+  test('loses no port as an alias of an external name, unlike an alias of a missing Service', async () => {
+    const aliasOf = (host: string): string =>
+      `{apiVersion: v1, kind: Service, metadata: {name: db, namespace: desk}, spec: {type: ExternalName, externalName: ${host}}}\n`
+    write('r/head/db-service.yaml', aliasOf('db.example.org'))
+    expect((await judge()).titles).toEqual([])
+    write('r/head/db-service.yaml', aliasOf('absent.desk.svc.cluster.local'))
+    expect((await judge()).titles).toEqual(lost('is removed'))
+  })
+
   test('needs only the entity of Cilium’s proxy for a new route that Cilium serves', async () => {
     const admit = (entity: string): void =>
       write(

@@ -150,13 +150,14 @@ function callersOfRemovedPort(
     ports.some((one) => one.port === port.port),
   )
   const declaring = declared.map(clientOf)
-  const broken = brokenDeclarations(change, service, isDeleted).filter((one) => declaring.includes(clientOf(one)))
+  const remaining = brokenDeclarations(change, service, isDeleted).filter((one) => declaring.includes(clientOf(one)))
+  const broken = remaining.filter((one) => !isRedirected(change, one, service))
   // Each run of a job reads its settings again.
   const notRestarted = declared
     .filter(({ dependency: { client } }) => client.kind === 'workload' && !client.workload.mayBeIdle)
     .map(clientOf)
     .filter((name) => !editedObjectsOf(change).has(name) && !stopsRunning(change, name))
-    .filter((name) => !broken.map(clientOf).includes(name))
+    .filter((name) => !remaining.map(clientOf).includes(name))
   const undeclared = needsBehind(change, view, served).filter(
     ({ source }) => source.owner && !declaring.includes(printOwner(source.owner)),
   )
@@ -173,6 +174,19 @@ function callersOfRemovedPort(
       ...[...edited, ...unexplained].map(needTitle),
     ],
   }
+}
+
+/**
+ * True if the Service has become an alias, which has no ports, and leads the client to a server.
+ * The policies for that call are evaluated like those for any new one.
+ */
+function isRedirected(change: Change, resolution: Resolution, former: KnownService): boolean {
+  const { dependency, outcome, service } = resolution
+  const alias = deployedContextOf(change.after.enforced).cluster.services.get(keyOf(former))
+  if (alias?.type !== 'ExternalName' || dependency.client.kind !== 'workload') return false
+  // The cluster still has a target that the change deletes.
+  const isKept = service !== undefined && !editedObjectsOf(change).has(printRef(refOf(service.meta)))
+  return outcome.kind === 'external' || (outcome.kind === 'ok' && isKept)
 }
 
 /** The settings and the routes that name a missing port of the Service after the change. */
