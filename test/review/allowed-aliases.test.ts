@@ -11,6 +11,8 @@ const sketch = {
     service('psp', 'type: ExternalName, externalName: api.example.org.'),
     service('api', 'type: ExternalName, externalName: api.example.org'),
     service('old', 'type: ExternalName, externalName: post.shop.svc.cluster.local'),
+    service('older', 'type: ExternalName, externalName: old.shop.svc.cluster.local.'),
+    service('loop', 'type: ExternalName, externalName: loop.shop.svc.cluster.local'),
     service('post', 'clusterIP: 10.96.0.9, selector: {app: mail}, ports: [{port: 80, targetPort: 8080}]'),
   ].join(''),
 }
@@ -36,4 +38,22 @@ test('an alias for another Service names that Service', async () => {
 test('a workload comes before an alias of the same name', async () => {
   const shop = await closedSource(sketch)
   expect((await shop.allow('shop/db', 'shop/api:8080', ...objects)).code).toBe(0)
+})
+
+test.each([
+  ['shop/old', 'shop/mail:8080', 'shop/mail'],
+  ['shop/older', 'shop/mail:8080', 'shop/mail'],
+  ['shop/psp', 'internet:443', 'api.example.org'],
+])('a guarantee for the alias %s fails once %s is allowed', async (alias, server, meant) => {
+  const shop = await closedSource(sketch)
+  const guarantee = (end: string): void =>
+    shop.write('policies/shop/portolan-decisions.txt', `format 3\nnever shop/web -> ${end}\n`)
+  guarantee(alias)
+  expect((await shop.compile(...objects)).code).toBe(0)
+  expect((await shop.allow('shop/web', server, ...objects)).code).toBe(2)
+  guarantee('shop/loop')
+  expect((await shop.allow('shop/web', server, ...objects)).code).toBe(0)
+  guarantee(alias)
+  const { code, out } = await shop.compile(...objects)
+  expect([code, out.replaceAll(/\s+/g, ' ')]).toEqual([1, expect.stringContaining(`Write ${meant} there`)])
 })

@@ -59,9 +59,25 @@ export function checkEndsOfLines(files: CheckedFiles, namespaces: readonly strin
 /** Returns the guarantees that have the name or the port of a Service, while the call to that Service works. */
 export function wrongEndsOfGuarantees(files: CheckedFiles): readonly WrongEnd[] {
   return knownDecisions(files.workspace).patterns.flatMap(({ verb, pattern, places }) => {
-    const wrong = verb === 'deny' ? findWrongEnd(files, 'block', pattern) : undefined
-    return wrong?.cause === 'service' ? { ...wrong, verb: 'never', line: places[0] } : []
+    const meant = verb === 'deny' ? patternBehind(files, pattern) : undefined
+    if (meant === undefined || !isOpen(files, meant)) return []
+    const ends = { connection: typedConnectionOf(pattern), meant: typedConnectionOf(meant) }
+    return { kind: 'wrong-end', verb: 'never', cause: 'service', ...ends, line: places[0] }
   })
+}
+
+/** Returns what policies see of a call to a Service, also through aliases. `passed` ends a loop of those. */
+function patternBehind(files: CheckedFiles, pattern: Pattern, passed: readonly string[] = []): Pattern | undefined {
+  const resolved = resolveServer(files, pattern)
+  if (resolved !== undefined) return 'pattern' in resolved ? resolved.pattern : undefined
+  const host = aliasAt(files, pattern.server)?.host
+  if (host === undefined || passed.includes(host)) return undefined
+  const next: Pattern = { ...pattern, server: { kind: 'name', name: host } }
+  return patternBehind(files, next, [...passed, host]) ?? (withServiceWord(host) === host ? next : undefined)
+}
+
+function isOpen({ workspace }: CheckedFiles, pattern: Pattern): boolean {
+  return leaksOfPattern(workspace, pattern).some(({ isCertain }) => isCertain)
 }
 
 /** Returns nothing once another line does what this one was meant to do. */
@@ -76,8 +92,7 @@ export function findWrongEnd(files: CheckedFiles, verb: WrongEnd['verb'], patter
       ] as const
     ).find((one) => one.meant !== undefined) ?? {}
   if (cause === undefined || meant === undefined) return undefined
-  const isOpen = leaksOfPattern(files.workspace, meant).some(({ isCertain }) => isCertain)
-  if (isOpen === (verb === 'allow')) return undefined
+  if (isOpen(files, meant) === (verb === 'allow')) return undefined
   return { kind: 'wrong-end', verb, cause, connection: typedConnectionOf(pattern), meant: typedConnectionOf(meant) }
 }
 
@@ -175,9 +190,11 @@ export function problemOfName({ workspace, objects }: CheckedFiles, { server }: 
   return `${printEnd(server)} names the Service ${key}, and policies see its pods; write ${instead}, or add the cluster's objects with --from or --context`
 }
 
-/** Returns the mistake of a server that is a Service of type ExternalName. A workload comes before a Service of the same name. */
-export function problemOfAlias({ workspace, objects }: CheckedFiles, pattern: Pattern): string | undefined {
-  const { client, server, ports } = pattern
+/** Returns the Service of type ExternalName that a server names. A workload comes before a Service of the same name. */
+function aliasAt(
+  { workspace, objects }: CheckedFiles,
+  server: PatternEnd,
+): { readonly key: string; readonly host: string } | undefined {
   const service = server.kind === 'name' ? serviceOfName(server.name) : server.kind === 'workload' && server
   if (!service) return undefined
   const key = `${service.namespace}/${service.name}`
@@ -187,11 +204,18 @@ export function problemOfAlias({ workspace, objects }: CheckedFiles, pattern: Pa
     server.kind === 'workload' &&
     !isServiceWord(server) &&
     (workloadsOfStore(storeOf(workspace)).has(key) || objects?.servedPortsOf(server) !== undefined)
-  if (isWorkload) return undefined
+  return isWorkload ? undefined : { key, host }
+}
+
+/** Returns the mistake of a server that is a Service of type ExternalName. */
+export function problemOfAlias(files: CheckedFiles, { client, server, ports }: Pattern): string | undefined {
+  const alias = aliasAt(files, server)
+  if (alias === undefined) return undefined
+  const { key, host } = alias
   const cause = `${key} is a Service of type ExternalName, so it is only a DNS alias for ${host}, and has no pods`
   const port = ports === undefined ? '' : `:${printPorts(ports)}`
   if (withServiceWord(host) !== host) return `${cause}\nWrite ${withServiceWord(host)}${port} instead.`
-  const homes = compiledNamespacesOf(workspace, (name) => isPods(client) && matchesGlob(client.namespace, name))
+  const homes = compiledNamespacesOf(files.workspace, (name) => isPods(client) && matchesGlob(client.namespace, name))
   // Cilium matches a rule for a name with the name that the client has looked up, which is the alias.
   const byName = homes.some(({ target }) => target.platform.allowsNames)
     ? `\nOr make the client call ${host} without the alias, and write ${host}${port}.`
