@@ -2,10 +2,13 @@
 
 import { isGlob } from '#base/glob'
 import { printIp } from '#base/ip'
+import { memoize } from '#base/memoize'
 import { meshOf } from '#network/istio/enrollment'
+import type { Cluster } from '#objects/model/cluster'
 import type { SelectedPods } from '#policies/access/access'
 import { podsIn } from '#policies/access/access'
 import type { ExampleCall, ObjectFacts, Reached, TriedWay } from '#policies/check/known-ends'
+import { policiesByName } from '#policies/files/deployed-state'
 import { isGone } from '#policies/needs/lifetime'
 import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
@@ -67,12 +70,20 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
     isRunning: () => isRunningCluster(assessment),
     showsAddresses: () =>
       isRunningCluster(assessment) || inventory.index.services.some(({ addresses }) => addresses.length > 0),
+    showsPoliciesOf: (namespace) =>
+      namespacesWithPolicies(context.cluster).has(namespace) ||
+      (inventory.byLabel.has(namespace) && isRunningCluster(assessment)),
     hasMesh,
     translatesCalls: () => hasMesh() || assessment.policyIndex.semantics.view?.seesClusterIps === true,
     showsPlatform: () => showsPlatform(assessment),
     brokenObjects: () => brokenObjectsOf(context),
   }
 }
+
+const namespacesWithPolicies = memoize(
+  (cluster: Cluster): ReadonlySet<string> =>
+    new Set([...policiesByName(cluster).values()].map(({ meta }) => meta.namespace)),
+)
 
 function knowsEnds({ inventory }: ClusterAssessment, pattern: Pattern): boolean {
   const hasPods = (end: PodsEnd): boolean =>

@@ -19,13 +19,15 @@ import { contextOfStore, relateToPattern } from '#policies/store/relate-ends'
 import { connectionsOfTitle } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
+import { accessOfPattern } from './check-denials'
 import { findWrongEnd, mayBeOfCluster, otherPortsOf, showsPorts } from './check-ends'
+import { findOutsideDenials } from './check-outside-ends'
 import { conflictsOfCuts } from './check-stated'
 import { findDenyingEnds } from './compare-ends'
 import { portsOfTunnels } from './find-leaks'
 import type { CheckedFiles, CutEnd } from './known-ends'
 import { hasReviewedLine, reviewedLinesTo, statedLinesOf } from './reviewed-lines'
-import type { CheckResults, ConnectionConflict, LineDoubt, LineNote } from './verdict'
+import type { CheckResults, ConnectionConflict, LineDoubt } from './verdict'
 import { typedConnectionOf } from './verdict'
 
 type UncheckedDoubt = Extract<LineDoubt, { readonly kind: 'unchecked' }>
@@ -34,10 +36,19 @@ type Unchecked = UncheckedDoubt['subject']
 
 export function checkAllowed(files: CheckedFiles, pattern: Pattern): CheckResults {
   const wrong = findWrongEnd(files, 'allow', pattern)
+  const outside = files.objects?.knowsEnds(pattern)
+    ? []
+    : accessOfPattern(files.workspace, pattern).flatMap((access) => findOutsideDenials(files, access))
+  const certain = outside.filter(({ isCertain }) => isCertain)
+  const denials = [...denyingEndsOf(files, pattern), ...conflictsOfCuts(pattern, certain)]
+  const isEvaluated = (end: CutEnd): boolean =>
+    [...denials, ...outside].some((one) => 'direction' in one && one.direction === end.direction)
   return {
-    conflicts: [...denyingEndsOf(files, pattern), ...(wrong === undefined ? [] : [wrong])],
-    doubts: doubtsOfAllowed(files, pattern),
-    notes: unreadEndsOf(files.workspace, pattern),
+    conflicts: [...denials, ...(wrong === undefined ? [] : [wrong])],
+    doubts: [...doubtsOfAllowed(files, pattern), ...outside.filter(({ isCertain }) => !isCertain)],
+    notes: unreadEndsOf(files.workspace, pattern).flatMap((end) =>
+      isEvaluated(end) ? [] : { kind: 'end-unread', ...end },
+    ),
   }
 }
 
@@ -87,11 +98,11 @@ function mayDeny(workspace: Workspace, pattern: Pattern, direction: Direction): 
   })
 }
 
-function unreadEndsOf(workspace: Workspace, pattern: Pattern): readonly LineNote[] {
+function unreadEndsOf(workspace: Workspace, pattern: Pattern): readonly CutEnd[] {
   return directions.flatMap((direction) => {
     const end = pattern[subjectSideOf({ direction })]
     const isUnread = isPods(end) && !isGlob(end.namespace) && policiesInFiles(workspace, end.namespace).length === 0
-    return isUnread ? { kind: 'end-unread', namespace: end.namespace, direction } : []
+    return isUnread ? { namespace: end.namespace, direction } : []
   })
 }
 

@@ -24,6 +24,7 @@ import { checkLookups } from './check-lookups'
 import { doubtsOfOpenEnds } from './check-open-ends'
 import { checkOtherEnds } from './check-other-ends'
 import { checkOtherPolicies, doubtsOfOtherPolicies } from './check-other-policies'
+import { doubtsOfOutsideEnds } from './check-outside-ends'
 import { checkRenamed } from './check-renamed'
 import { conflictsOfRules } from './check-rules'
 import { conflictsOfStated, translatedLinesOf } from './check-stated'
@@ -99,7 +100,7 @@ function checkDirectory(
     checkEndsOfLines(files, namespaces),
     ...ofOutsideClients.map((pattern) => ({ conflicts: checkWaysOfAllowed(files, pattern).conflicts ?? [] })),
     checkDenials(files, namespaces),
-    { doubts: claimed === undefined ? doubtsOfOpenEnds(files) : [] },
+    { doubts: claimed === undefined ? [...doubtsOfOpenEnds(files), ...doubtsOfOutsideEnds(files, permits)] : [] },
     checkRenamed(files, namespaces),
     { notes: findIdleLines(files, namespaces) },
     { conflicts: conflictsOfAcceptances(workspace, namespaces) },

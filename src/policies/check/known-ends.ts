@@ -50,6 +50,8 @@ export type ObjectFacts = {
   readonly isRunning: () => boolean
   /** True if the objects have the addresses of the pods or of the Services. */
   readonly showsAddresses: () => boolean
+  /** True if the objects have a policy of the namespace, or are those of a cluster that runs its pods. */
+  readonly showsPoliciesOf: (namespace: string) => boolean
   readonly hasMesh: () => boolean
   /** True if policies can see another address or port than a line has: that of a tunnel, or a ClusterIP. */
   readonly translatesCalls: () => boolean

@@ -196,8 +196,18 @@ export type LineDoubt =
     }
   /** These policies can outrank the rules of a line, or deny. Only the policy engine evaluates them, and it needs pods. */
   | { readonly kind: 'unevaluated'; readonly connection: TypedConnection; readonly policies: readonly string[] }
+  | OutsideDenies
   /** It is a conflict if the pods have labels that no file shows. */
   | { readonly kind: 'possible'; readonly conflict: ConnectionConflict }
+
+/** The objects have the policies of one end, which the directory lacks, and those do not admit an allowed connection. */
+export type OutsideDenies = {
+  readonly kind: 'outside-denies'
+  readonly connection: TypedConnection
+  readonly namespace: string
+  readonly direction: Direction
+  readonly isCertain: boolean
+}
 
 export type LineNote =
   /** A typed denial leaves a narrower line open. */

@@ -177,6 +177,13 @@ export function wordDoubt(doubt: LineDoubt): readonly string[] {
       `${joinWithLimit(doubt.policies, 3)} can decide ${wordTitle(doubt.connection)}, whatever the lines say.`,
       settlingAdvice,
     ]
+  if (doubt.kind === 'outside-denies')
+    return [
+      `The ${doubt.direction} of ${doubt.namespace} ${doubt.isCertain ? 'denies' : 'may deny'} ${wordTitle(doubt.connection)}, and its policies are not in this directory.`,
+      doubt.isCertain
+        ? `Allow the connection in the directory of ${doubt.namespace} too.`
+        : 'To check that, add the workloads and the Namespaces of both ends with --from or --context.',
+    ]
   const { conflict } = doubt
   if (conflict.kind === 'ends-open')
     return [

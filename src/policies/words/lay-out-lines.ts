@@ -237,6 +237,7 @@ function wordWarning(
       return [`This directory has no policy for ${warning.namespace}, so its ${warning.direction} was not checked.`]
     case 'unchecked':
     case 'unevaluated':
+    case 'outside-denies':
     case 'possible':
       return wordDoubt(warning)
     case 'unread':
