@@ -96,6 +96,18 @@ test.each([['files'], ['cluster']])('a cluster-wide policy in the %s admits the 
   expect(await closedByHand('', { [place]: adminPolicy }).allow()).toMatchObject({ code: 0 })
 })
 
+test.each([
+  ['*.example.org', 1],
+  ['*.shop.svc.cluster.local', 0],
+  ['*', 0],
+])("a DNS rule of Cilium's for the names %s gives status %i", async (names, status) => {
+  const rule = `{toEndpoints: [{matchLabels: {io.kubernetes.pod.namespace: kube-system, k8s-app: kube-dns}}], toPorts: [{ports: [{port: '53', protocol: ANY}], rules: {dns: [{matchPattern: '${names}'}]}}]}`
+  const files = `---\n{apiVersion: cilium.io/v2, kind: CiliumNetworkPolicy, metadata: {name: dns, namespace: shop}, spec: {endpointSelector: {}, egress: [${rule}]}}\n`
+  const shop = closedByHand('', { files })
+  expect((await shop.allow()).code).not.toBe(status === 0 ? 1 : 0)
+  expect((await shop.allow('shop/api:8080', [])).code).toBe(status)
+})
+
 test('a DNS rule for labels that no file shows is a doubt, until the objects decide', async () => {
   const files = policy('dns', `podSelector: {matchLabels: {dns: 'yes'}}, policyTypes: [Egress], egress: [{${udp}}]`)
   const shop = closedByHand('', { files })

@@ -4,12 +4,13 @@ import { matchesGlob } from '#base/glob'
 import { privateRanges } from '#base/special-ranges'
 import type { Access, AccessEnd, AccessPort } from '#policies/access/access'
 import { accessIn, namespaceOfEnd, podsIn } from '#policies/access/access'
+import type { RuleAccess } from '#policies/access/access-of'
 import { accessOf } from '#policies/access/access-of'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
 import { dnsPortsOf, hasDnsQueries } from '#policies/access/dns-queries'
 import { sharesAddresses, sharesPorts } from '#policies/access/overlap'
 import { usualDns } from '#policies/access/platform-access'
-import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
+import type { Pattern, PatternEnd, PodsEnd } from '#policies/patterns/pattern'
 import { isPods, printEnd } from '#policies/patterns/pattern'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
 import { compiledNamespacesOf } from '#policies/reconcile/target-of-files'
@@ -26,7 +27,8 @@ import { otherPoliciesIn } from './other-policies'
 import type { CheckResults, LookupFails } from './verdict'
 import { typedConnectionOf } from './verdict'
 
-type LookupResult = 'works' | 'fails' | 'unknown'
+/** With `refused`, the query reaches Cilium's DNS proxy, which does not pass its name. */
+type LookupResult = 'works' | 'fails' | 'refused' | 'unknown'
 
 /** Tests that the client of a pattern can resolve its server. A client calls a CIDR, a node or the API server by address. */
 export function checkLookups(files: CheckedFiles, pattern: Pattern): readonly Partial<CheckResults>[] {
@@ -36,7 +38,7 @@ export function checkLookups(files: CheckedFiles, pattern: Pattern): readonly Pa
     const { line, target } = compiled
     if (dnsLinesOf(line, target.platform).length > 0) return { conflicts: conflictsOfDns(files, [line.name]) }
     const own = { ...client, namespace: line.name }
-    const result = evaluateLookup(files, compiled, own)
+    const result = evaluateLookup(files, compiled, own, server)
     if (result === 'works') return {}
     const queries = accessIn({ ...(target.platform.dns ?? usualDns), clients: [podsIn(line.name)] })
       .flatMap((query) => query.ports.map((port) => ({ ...query, ports: [port] })))
@@ -54,11 +56,18 @@ export function checkLookups(files: CheckedFiles, pattern: Pattern): readonly Pa
 }
 
 /** The selectors decide first. The objects add the labels of the pods, and the policies that only the cluster has. */
-function evaluateLookup(files: CheckedFiles, compiled: CompiledNamespace, client: PodsEnd): LookupResult {
+function evaluateLookup(
+  files: CheckedFiles,
+  compiled: CompiledNamespace,
+  client: PodsEnd,
+  called: PatternEnd,
+): LookupResult {
   const { workspace, objects } = files
   const clients = resolveWord(contextOfStore(storeOf(workspace)), wordOfPattern(client), 'client', 'deny')
-  const results = clients.flatMap(({ ends }) => ends).map((pods) => compareRules(files, compiled, pods))
+  const results = clients.flatMap(({ ends }) => ends).map((pods) => compareRules(files, compiled, pods, called))
   if (results.every((result) => result === 'works')) return 'works'
+  // The objects evaluate only the port of a query, and a cluster can have a further rule.
+  if (results.includes('refused')) return objects?.isRunning() ? 'unknown' : 'fails'
   const ofFiles = results.includes('fails') ? 'fails' : 'unknown'
   if (!objects?.knowsEnds({ client, server: client, ports: undefined })) return ofFiles
   const { servers, ports } = compiled.target.platform.dns ?? usualDns
@@ -81,6 +90,7 @@ function compareRules(
   { workspace, objects }: CheckedFiles,
   { line, target: { platform } }: CompiledNamespace,
   client: AccessEnd,
+  called: PatternEnd,
 ): LookupResult {
   if (!deniesByDefault(line, 'egress') && !isolates(workspace, line.name, 'egress', client)) return 'works'
   const table = workloadsOfStore(storeOf(workspace))
@@ -104,13 +114,24 @@ function compareRules(
     hasDnsQueries({ server: rule.server, ports }, platform.dns) ||
     servers.some((server) => containsEnd(rule.server, server)) ||
     isForResolver(rule)
-  if (rules.some((rule) => containsEnd(rule.client, client) && reachesDns(rule))) return 'works'
+  const passing = rules.filter((rule) => mayPassName(rule, called))
+  if (passing.some((rule) => containsEnd(rule.client, client) && reachesDns(rule))) return 'works'
   // Except under Cilium, a CIDR also matches pods.
   const mayReachDns = (rule: Access): boolean =>
     reachesDns(rule) ||
     servers.some((server) => relateEnds(table, rule.server, server) !== 'apart') ||
     privateRanges.some((cidr) => sharesAddresses(rule.server, { kind: 'range', cidr, except: [] }))
-  return rules.some(mayReachDns) ? 'unknown' : 'fails'
+  if (passing.some(mayReachDns)) return 'unknown'
+  return rules.some(mayReachDns) ? 'refused' : 'fails'
+}
+
+/** No line has the name of a Service or the cluster domain, so any name below `svc` counts for pods. */
+function mayPassName({ lookups = [] }: Access & Pick<RuleAccess, 'lookups'>, called: PatternEnd): boolean {
+  const mayMatch = (glob: string): boolean =>
+    isPods(called)
+      ? glob.includes('.svc.') || matchesGlob(glob, `name.${called.namespace}.svc.cluster.local`)
+      : called.kind !== 'name' || matchesGlob(glob, called.name) || matchesGlob(called.name, glob)
+  return lookups.length === 0 || lookups.some(mayMatch)
 }
 
 /** A resolver sends its first query over UDP. */
