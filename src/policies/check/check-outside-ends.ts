@@ -3,7 +3,10 @@
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Access, AccessEnd } from '#policies/access/access'
 import { directions, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
+import { accessOf } from '#policies/access/access-of'
+import { within } from '#policies/access/beyond'
 import type { Permit } from '#policies/store/permits'
+import { namespaceOfPermit } from '#policies/store/permits'
 import { printWordOfEnd, wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
 import type { CheckedFiles } from './known-ends'
@@ -15,7 +18,12 @@ export function doubtsOfOutsideEnds(files: CheckedFiles, permits: readonly Permi
   return permits
     .filter(({ facts }) => facts.by !== 'platform' && facts.by !== 'adopted' && facts.lookups === undefined)
     .filter(({ facts }) => facts.scope !== 'group' && !facts.isUnaccepted)
-    .flatMap((permit) => findOutsideDenials(files, permit))
+    .flatMap((permit) => findOutsideDenials(files, permit).filter(() => hasRule(files, permit)))
+}
+
+/** A line that lacks its rule, as inside a denial, is not meant to work or is named for that reason. */
+function hasRule({ workspace }: CheckedFiles, permit: Permit): boolean {
+  return within([permit], accessOf(policiesInFiles(workspace, namespaceOfPermit(permit) ?? ''))).length > 0
 }
 
 /** Returns the ends without policies in this directory at which those of the objects may deny some access. */
