@@ -50,8 +50,12 @@ export async function readKnownObjects(
   const pair = ends?.length === 2 ? ends : undefined
   if (namesObjects(flags)) return knownObjectsAmong(io, flags, { objects: await readNamed() }, pair)
   const select = pair && ((all: readonly RawObject[]) => objectsOfEnds(all, pair))
-  const own = await readManifests(io, manifests ?? directory, { ...flags, ...reading, select })
-  return knownObjectsAmong(io, flags, own ?? { objects: isRequired ? await readCluster() : undefined }, pair)
+  const own = await readManifests(manifests ?? directory, { ...flags, ...reading, select })
+  if (own !== undefined && hasWorkloads(own)) return knownObjectsAmong(io, flags, own, pair)
+  if (!isRequired) return knownObjectsAmong(io, flags, { objects: undefined }, pair)
+  // The workloads can be in a chart or a kustomization that does not render.
+  for (const doubt of own?.doubts ?? []) io.err(`warning: ${escapeControlCharacters(doubt)}\n`)
+  return knownObjectsAmong(io, flags, { objects: await readCluster() }, pair)
 }
 
 /** `loadAll` is set if `objects` has only a selection for the ends. */
@@ -89,15 +93,11 @@ export function knownObjectsIn(context: Context): KnownObjects {
 }
 
 /** A directory with only policies can be part of a repository that has the workloads. */
-async function readManifests(io: Io, directory: string, flags: OwnObjectFlags): Promise<OwnObjects | undefined> {
+async function readManifests(directory: string, flags: OwnObjectFlags): Promise<OwnObjects | undefined> {
   const own = await orNothing(readManifestsIn(directory, flags))
   if (own !== undefined && hasWorkloads(own)) return own
   const root = await findRoot(directory)
-  const ofRoot = relative(root, directory) === '' ? own : await orNothing(readManifestsIn(root, flags))
-  if (ofRoot !== undefined && hasWorkloads(ofRoot)) return ofRoot
-  // The workloads can be in a chart or a kustomization that does not render.
-  for (const doubt of (ofRoot ?? own)?.doubts ?? []) io.err(`warning: ${escapeControlCharacters(doubt)}\n`)
-  return undefined
+  return relative(root, directory) === '' ? own : orNothing(readManifestsIn(root, flags))
 }
 
 /** The command then says what it could not check. */
