@@ -45,6 +45,18 @@ test.each([
   expect((await shop.compile('--check', ...objects)).code).toBe(1)
 })
 
+test.each([
+  ['AdminNetworkPolicy all', admin('Deny')],
+  ['CiliumNetworkPolicy shop/all', ciliumDenial],
+])('the check names %s as the cause of a cut line, and does not advise allowing it again', async (name, text) => {
+  const shop = await closedSource()
+  await shop.allow('shop/mail', 'shop/api:8080')
+  shop.write('policies/pay/other.yaml', text)
+  const { out } = await shop.compile('--check', ...objects)
+  expect(out.replaceAll(/\s+/g, ' ')).toContain(`denies shop/mail → shop/api:8080 by a deny rule of ${name}`)
+  expect(out).not.toContain('policy allow shop/mail')
+})
+
 const clusterWide = (apiVersion: string, kind: string, spec: string): string =>
   `apiVersion: ${apiVersion}\nkind: ${kind}\nmetadata: {name: default}\nspec: {${spec}}\n`
 

@@ -1,5 +1,6 @@
 /** Answers the questions of the check from an assessment. The check cannot see that assessment. */
 
+import { printRef } from '#base/finding'
 import { isGlob } from '#base/glob'
 import { printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
@@ -16,6 +17,7 @@ import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { intersectPorts, portsOfPattern, singlePort, subtractPorts } from '#policies/patterns/port-sets'
 import { evaluateDirectionPorts } from '#policies/reach/direction-ports'
 import { exposedPairsOf } from '#policies/reach/exposed-pairs'
+import { policiesDenying } from '#policies/reach/find-cuts'
 import { admittingPoliciesOf, findExample } from '#policies/reach/find-example'
 import type { Example } from '#policies/reach/find-possible'
 import { judgePair } from '#policies/reach/find-possible'
@@ -42,9 +44,12 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
   return {
     knowsEnds: (pattern) => knowsEnds(assessment, pattern),
     cutsOf: (pattern) =>
-      cutsOfPattern(assessment, pattern).map(({ namespace, direction, subject, peer, ports }) => {
+      cutsOfPattern(assessment, pattern).map((cut) => {
+        const { namespace, direction, subject, peer, ports } = cut
         const { unknown } = evaluateDirectionPorts(populationOf(assessment), direction, subject.of, peer.of)
-        return { namespace, direction, isCertain: subtractPorts(ports, unknown).size > 0 }
+        const [denying] = policiesDenying(assessment.policyIndex, cut)
+        const deniedBy = denying && printRef(denying.source.object)
+        return { namespace, direction, deniedBy, isCertain: subtractPorts(ports, unknown).size > 0 }
       }),
     reach: (connections) => reach(populationOf(assessment), connections),
     findForwardedCall: (connections) => findForwardedCall(populationOf(assessment), connections),

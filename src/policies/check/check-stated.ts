@@ -30,5 +30,11 @@ export function conflictsOfStated(
 
 export function conflictsOfCuts(pattern: Pattern, cuts: readonly CutEnd[]): readonly ConnectionConflict[] {
   const connection = typedConnectionOf(pattern)
-  return cuts.map(({ namespace, direction }) => ({ kind: 'end-denies', connection, namespace, direction }))
+  return cuts.map(({ namespace, direction, deniedBy }) => ({
+    kind: 'end-denies',
+    connection,
+    namespace,
+    direction,
+    ...(deniedBy !== undefined && { deniedBy }),
+  }))
 }

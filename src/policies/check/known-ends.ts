@@ -61,7 +61,12 @@ export type ObjectFacts = {
   readonly brokenObjects: () => readonly BrokenObject[]
 }
 
-export type CutEnd = { readonly namespace: string; readonly direction: Direction }
+/** `deniedBy` names a policy whose deny rule outranks the rules of every line. */
+export type CutEnd = {
+  readonly namespace: string
+  readonly direction: Direction
+  readonly deniedBy?: string | undefined
+}
 
 /** What the text of a broken document still shows. Without a `namespace` or a `name`, it can have any. */
 export type BrokenObject = Pick<UnreadObject, 'message' | 'hint'> & {

@@ -112,6 +112,8 @@ export type ConnectionConflict =
       readonly connection: TypedConnection
       readonly namespace: string
       readonly direction: Direction
+      /** The policy whose deny rule outranks the rules of every line, if there is one. */
+      readonly deniedBy?: string | undefined
       /** The line at the other end, if there is one. */
       readonly line?: string | undefined
     }

@@ -3,8 +3,7 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
-import { rulesAtPort } from '#network/policy/evaluate/port-match'
-import { selectRules } from '#network/policy/evaluate/select-rules'
+import { overridesNamespaces } from '#network/policy/rules/deny-precedence'
 import { directions, subjectSideOf } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { NamespacePolicies } from '#policies/assessment/namespace-view'
@@ -19,6 +18,7 @@ import type { Acceptance } from '#policies/items/item'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import { needTitle } from '#policies/needs/need'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
+import { policiesDenying } from '#policies/reach/find-cuts'
 import type { DecisionId } from '#policies/reconcile/edit-workspace'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { namespacesEditedSince } from '#policies/reconcile/edited-since'
@@ -28,7 +28,6 @@ import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { Permit } from '#policies/store/permits'
 import { namespaceOfPermit } from '#policies/store/permits'
 import type { Workspace } from '#policies/store/workspace'
-import { overridesNamespaces } from '#policies/trial/affected-policies'
 import type { LineEdit } from '#policies/write/line-edit'
 import { allowEdits } from '#policies/write/line-edit'
 import { findIndirectChange } from './access-difference'
@@ -136,17 +135,10 @@ function describeOverridingDenial(
 ): string | undefined {
   if (!policyIndex.policies.some(overridesNamespaces)) return undefined
   for (const cut of cuts) {
-    const ends = { subject: cut.subject.of, peer: cut.peer.of, locality: 'apart' } as const
-    const selected = selectRules(policyIndex, cut.direction, ends)
-    const rules = [...cut.ports].flatMap(([protocol, ranges]) =>
-      ranges.flatMap(({ from }) => rulesAtPort(selected, { protocol, port: from })),
-    )
-    const denying = rules.find(
-      ({ policy, rule, isCertain }) => isCertain && rule.action === 'deny' && overridesNamespaces(policy),
-    )
+    const denying = policiesDenying(policyIndex, cut).find(overridesNamespaces)
     if (denying === undefined) continue
     const { client, server } = describeCut(cut)
-    return `leave ${client} → ${server} denied by ${printRef(denying.policy.source.object)}, which no namespace can override`
+    return `leave ${client} → ${server} denied by ${printRef(denying.source.object)}, which no namespace can override`
   }
   return undefined
 }

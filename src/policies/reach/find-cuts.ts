@@ -2,11 +2,13 @@
 
 import { isGlob, matchesGlob } from '#base/glob'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
+import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import { expressionsOf } from '#network/policy/lint/covers'
-import type { Direction } from '#network/policy/rules/policy-rule'
+import { overridesAllowRules } from '#network/policy/rules/deny-precedence'
+import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import { matchesAllExpressions } from '#objects/model/selector'
 import type { OutsideEnd } from '#policies/patterns/pattern'
 import { isPods, type Pattern, type PatternEnd, type PodsEnd } from '#policies/patterns/pattern'
@@ -55,6 +57,17 @@ export function findCuts(
       const ports = [allowed, ...reserved].reduce(subtractPorts, check.ports)
       return ports.size === 0 ? [] : { ...check, ports }
     })
+}
+
+/** Returns the policies whose deny rules cause a cut, whatever other policies allow. */
+export function policiesDenying(policyIndex: PolicyIndex, cut: PolicyCheck): readonly CompiledPolicy[] {
+  const ends = { subject: cut.subject.of, peer: cut.peer.of, locality: 'apart' } as const
+  const selected = selectRules(policyIndex, cut.direction, ends)
+  return [...cut.ports]
+    .flatMap(([protocol, ranges]) => ranges.flatMap(({ from }) => rulesAtPort(selected, { protocol, port: from })))
+    .filter(({ rule, isCertain }) => isCertain && rule.action === 'deny')
+    .map(({ policy }) => policy)
+    .filter(overridesAllowRules)
 }
 
 /** The allow rules of a namespace's pods that a connection of the pattern matches. */

@@ -6,7 +6,8 @@ import { memoize } from '#base/memoize'
 import { classOf } from '#network/policy/evaluate/classify'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting, selectRules } from '#network/policy/evaluate/select-rules'
-import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
+import { deniesFirst } from '#network/policy/rules/deny-precedence'
+import type { Direction } from '#network/policy/rules/policy-rule'
 import { type DenyPurpose, purposesOf } from '#objects/model/deny-marks'
 import { refOf } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
@@ -24,9 +25,6 @@ export type AffectedPolicies = {
 }
 
 type PodsByEnd = Readonly<Record<Opening['end'], readonly Pod[]>>
-
-/** Calico gives every NetworkPolicy this order. */
-const networkPolicyOrder = 1000
 
 export function affectedPolicies(whole: PolicyIndex, ends: PodsByEnd, openings: readonly Opening[]): AffectedPolicies {
   const overridden = new Set<string>()
@@ -62,19 +60,6 @@ export function affectedPolicies(whole: PolicyIndex, ends: PodsByEnd, openings: 
   const denying = [...stillDenying].sort()
   const keptDenials = denying.flatMap((name) => purposesOf(whole.cluster).get(name) ?? [])
   return { overridden: [...overridden].sort(), stillDenying: denying, keptDenials }
-}
-
-/** True for a cluster-wide policy whose deny rules no NetworkPolicy can override. */
-export function overridesNamespaces(policy: CompiledPolicy): boolean {
-  return !policy.source.object.namespace && (policy.tier === 'admin' || deniesFirst(policy))
-}
-
-/**
- * True if the policy is of the normal tier, and its deny rules apply before a trial's NetworkPolicy.
- * Cilium's policies have no order, and their deny rules always win.
- */
-function deniesFirst({ tier, orderedTier, priority }: CompiledPolicy): boolean {
-  return tier === 'normal' && (orderedTier === undefined || priority <= networkPolicyOrder)
 }
 
 /**

@@ -93,6 +93,8 @@ function wordConnection(conflict: ConnectionConflict): string {
   const title = wordTitle(conflict.connection)
   switch (conflict.kind) {
     case 'end-denies':
+      if (conflict.deniedBy !== undefined)
+        return `The ${conflict.direction} of ${conflict.namespace} denies ${title} by a deny rule of ${conflict.deniedBy}, which no line can override. Narrow that rule, or remove the line.`
       return conflict.line === undefined
         ? `The ${conflict.direction} of ${conflict.namespace} denies ${title}.`
         : `The ${conflict.direction} of ${conflict.namespace} denies ${title}, which ${conflict.line} allows at the other end. If you are removing the connection, delete that line too.`

@@ -171,7 +171,7 @@ function layOutConflict(conflict: LineConflict, { action, commandOf, directory }
   if (conflict.kind === 'wrong-end') return [...cause, ...layOutMeant(conflict, commandOf)]
   if (conflict.kind === 'lookup-fails') return [...cause, ...layOutQueries(conflict, commandOf)]
   if ('connection' in action) return cause
-  if (conflict.kind === 'end-denies')
+  if (conflict.kind === 'end-denies' && conflict.deniedBy === undefined)
     return [...cause, fix('Allow it at both ends:', 'allow'), fix('Or block it at both:', 'block', '')]
   return conflict.kind === 'guarantee' && conflict.policy === undefined
     ? [...cause, fix('Delete the line, or block the connection:', 'block')]
