@@ -147,8 +147,8 @@ const hostsOf = memoize((population: Population) =>
 
 type NamedServer = { readonly kind: 'address'; readonly ip: Ip; readonly dnsName: string }
 
-/** Each name of the ledger's connections, at each address that the record shows for it. */
-const recordedServers = memoize(({ clusterNeeds }: Population): readonly NamedServer[] => {
+/** Each recorded name, at each address that the record shows for it. */
+const recordedServers = memoize(({ clusterNeeds, namedCallsElsewhere }: Population): readonly NamedServer[] => {
   const servers = [...(clusterNeeds?.all.values() ?? [])]
     .flatMap(({ uses }) => uses)
     .flatMap(
@@ -159,7 +159,12 @@ const recordedServers = memoize(({ clusterNeeds }: Population): readonly NamedSe
         },
       }) => (fact && endpoint.kind === 'address' && endpoint.dnsName ? { ...endpoint, dnsName: endpoint.dnsName } : []),
     )
-  return [...groupBy(servers, titleOfServer).values()].map(([first]) => first)
+  const elsewhere = namedCallsElsewhere.flatMap(({ name, calls }) =>
+    [...calls.values()]
+      .flatMap(({ address }) => parseIp(address) ?? [])
+      .map((ip): NamedServer => ({ kind: 'address', ip, dnsName: name })),
+  )
+  return [...groupBy([...servers, ...elsewhere], titleOfServer).values()].map(([first]) => first)
 })
 
 /**

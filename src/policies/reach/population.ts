@@ -15,6 +15,7 @@ import type { Cluster } from '#objects/model/cluster'
 import { hasOnlyManifestPods } from '#objects/model/pod'
 import type { ClusterNeeds } from '#policies/needs/need'
 import { labelSetsOf } from '#policies/patterns/pattern-scope'
+import type { NamedCalls } from '#policies/record/named-calls'
 import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
 import { controllerLabels, createRevisions, endpointOfOwner, type Revisions } from '#policies/record/revisions'
 import type { PodInventory } from '#policies/record/select-pods'
@@ -56,10 +57,12 @@ export type Population = {
   readonly revisions: Revisions
   /** The ledger's connections, whose ends have the addresses of names. Undefined without a record. */
   readonly clusterNeeds: ClusterNeeds | undefined
+  /** In the review of one namespace, the addresses of the names that only the others call. */
+  readonly namedCallsElsewhere: readonly NamedCalls[]
 }
 
 export type PopulationSources = Pick<Population, 'context' | 'policyIndex' | 'inventory'> &
-  Partial<Pick<Ledger, 'replacementsOf'>> & {
+  Partial<Pick<Ledger, 'replacementsOf'> & Pick<Population, 'namedCallsElsewhere'>> & {
     readonly clusterNeeds?: ClusterNeeds
     /** The objects after the deployment. */
     readonly later?: readonly Cluster[] | undefined
@@ -129,6 +132,7 @@ function createPopulation(sources: PopulationSources): Population {
     runningPodsOf,
     revisions,
     clusterNeeds,
+    namedCallsElsewhere: sources.namedCallsElsewhere ?? [],
   }
 }
 
