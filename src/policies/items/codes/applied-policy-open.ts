@@ -216,10 +216,22 @@ function deniedOpenings(
         decisionsOf(applied, need, 'open').length === 0,
     )
     .flatMap((need) =>
-      partsOf(allowingRules(applied, need, ownDirections(applied, need))).flatMap((part) =>
-        openPartOf(applied, `${needTitle(need)}, which you denied`, part),
+      partsOf(allowingRules(applied, need, ownDirections(applied, need))).map((part) =>
+        deniedOpeningOf(applied, need, part),
       ),
     )
+}
+
+function deniedOpeningOf(view: Pick<Assessed, 'decisions' | 'namespace'>, need: Need, part: RulePart): OpenPart {
+  return openPartOf(view, `${needTitle(need)}, which you denied`, part)
+}
+
+/** True if the review of the other end has accepted that one of its applied policies admits a denied need. */
+export function isAcceptedAtOtherEnd({ decisions, judged }: Assessed, need: Need, parts: readonly RulePart[]): boolean {
+  return parts.some((part) => {
+    const { namespace } = part.policy.source.object
+    return !!namespace && !judged.has(namespace) && deniedOpeningOf({ decisions, namespace }, need, part).isAccepted
+  })
 }
 
 /** Released acceptances hash this subject with its title, so neither may change. */

@@ -44,6 +44,7 @@ import { isListedHere } from '../listing'
 import { accessOfParts } from '../part-access'
 import { distinct, keyOfPart, partsOf, prefixOf, rulesToClose } from '../rule-parts'
 import { type WideRule, wideRulesAdmitting } from '../wide-rules'
+import { isAcceptedAtOtherEnd } from './applied-policy-open'
 
 export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmitted>[] {
   const { decisions, needs, verdictOf, isAdmittedLater, laterUsesOf } = assessed
@@ -58,7 +59,7 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
     const parts = isOpen
       ? partsOf(rulesToClose(assessed, need, editableDirections(assessed, need), laterUsesOf(need)))
       : []
-    return parts.length === 0 ? [] : { need, parts }
+    return parts.length === 0 || isAcceptedAtOtherEnd(assessed, need, parts) ? [] : { need, parts }
   })
   const ofConnections = [...groupBy(admitted, ({ parts }) => parts.map(keyOfPart).join()).values()].map((same) => {
     const [{ need, parts }] = same
