@@ -4,8 +4,8 @@ import { call, db, reviewed, web } from '../simulation/small-shop'
 
 const rangeOfDb = '10.244.2.0/24'
 
-async function shopOn(platform) {
-  const shop = await reviewed({ platform, workloads: [web, db], calls: [call('shop/db', 'shop/web', 8080)] })
+async function shopOn(platform, workloads = [web, db]) {
+  const shop = await reviewed({ platform, workloads, calls: [call('shop/db', 'shop/web', 8080)] })
   shop.hasDenyRules = true
   shop.pass(0)
   return shop
@@ -16,6 +16,18 @@ test.each(['calico', 'eks'])('on %s, the range must not cut an allowed pattern b
   expect(await shop.decide('--allow', 'shop/* -> shop/*:*')).toBeUndefined()
   expect(await shop.decide('--enforce', `shop/web -> ${rangeOfDb}:443`)).toContain('a part of the allowed pattern')
   expect(await shop.decide('--enforce', 'shop/web -> 10.20.0.0/16:443')).toBeUndefined()
+})
+
+test("the range of a CronJob's terminated pods must not cut an allowed pattern", async () => {
+  const shop = await shopOn('eks-auto', [web, { ...db, kind: 'CronJob', port: undefined }])
+  expect(await shop.decide('--allow', 'shop/web -> */app=*:8080')).toBeUndefined()
+  expect(await shop.decide('--enforce', `shop/web -> ${rangeOfDb}:*`)).toContain('a part of the allowed pattern')
+})
+
+test("an unused part of a node's pod CIDR must not cut an allowed pattern", async () => {
+  const shop = await shopOn('calico')
+  expect(await shop.decide('--allow', 'shop/web -> */app=*:8080')).toBeUndefined()
+  expect(await shop.decide('--enforce', 'shop/web -> 10.244.9.0/24:*')).toContain('a part of the allowed pattern')
 })
 
 test('an allowed pattern for another port is no obstacle', async () => {

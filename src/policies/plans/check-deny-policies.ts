@@ -1,7 +1,9 @@
 /** Refuses the deny policies of a command unless they deny exactly their guarantee, and stop nothing that is undecided. */
 
 import { printRef } from '#base/finding'
-import { containsIp } from '#base/prefix'
+import { parseIp } from '#base/ip'
+import { memoize } from '#base/memoize'
+import { addressBitsOf, type Prefix, prefixesOverlap, prefixOf } from '#base/prefix'
 import { subtractPrefixes } from '#base/subtract-prefixes'
 import { pluralize } from '#base/text'
 import { omitPolicies } from '#diagnosis/context/platform/enforcement'
@@ -9,8 +11,7 @@ import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { FlagError, refuseWithAdvice } from '#diagnosis/context/query-error'
 import { apiServerSources } from '#diagnosis/dependencies/api-server-sources'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
-import { podAddressesIn } from '#network/policy/evaluate/pod-address-space'
-import type { Cluster } from '#objects/model/cluster'
+import { podAddressesIn, usedPodCidrsOf } from '#network/policy/evaluate/pod-address-space'
 import { type ClusterWidePolicy, denyPoliciesOf } from '#objects/model/deny-marks'
 import { keyOf, refOf } from '#objects/model/meta'
 import { type Access, type AccessEnd, accessIn, blocksOf, namespaceNameLabel, podsIn } from '#policies/access/access'
@@ -86,7 +87,7 @@ function rejectCutPattern(
   const stated = accessOfPattern(after, allowed.pattern).flatMap((set) =>
     accessIn({ ...set, clients: comparable(set.clients), servers: comparable(set.servers) }),
   )
-  const denied = deniedAccessOf(policies).flatMap((access) => withPodsInRange(after.context.cluster, access))
+  const denied = deniedAccessOf(policies).flatMap((access) => withPodsInRange(podNetworkOf(after), access))
   if (!denied.some((one) => stated.some((access) => mayOverlap(one, access)))) return
   throw refuseWithAdvice(
     `no file was changed, because the deny policies of '${guarantee.text}' would stop a part of the allowed pattern '${allowed.text}'`,
@@ -97,14 +98,24 @@ function rejectCutPattern(
   )
 }
 
-/** A range that has one pod is a part of the pod network, so the next pod of any workload can get an address in it. */
-function withPodsInRange(cluster: Cluster, denied: Access): readonly Access[] {
+/** The next pod of any workload can get an address in a range that overlaps the pod network. */
+function withPodsInRange(podNetwork: readonly Prefix[], denied: Access): readonly Access[] {
   const { server } = denied
   if (server.kind !== 'range') return [denied]
   const prefixes = subtractPrefixes(server.cidr, server.except)
-  const hasPod = podAddressesIn(cluster).some((ip) => prefixes.some((prefix) => containsIp(prefix, ip)))
-  return hasPod ? [denied, { ...denied, server: podsIn('*') }] : [denied]
+  const hasPods = podNetwork.some((part) => prefixes.some((prefix) => prefixesOverlap(prefix, part)))
+  return hasPods ? [denied, { ...denied, server: podsIn('*') }] : [denied]
 }
+
+/** Returns the known parts of the pod network. Between the runs of a job, only its terminated pods show its addresses. */
+const podNetworkOf = memoize(({ context: { cluster }, inventory: { index } }: ClusterAssessment): readonly Prefix[] => {
+  const recorded = index.pods
+    .filter(({ isHostNetwork, namespace }) => !isHostNetwork && namespace !== '')
+    .flatMap(({ addresses }) => addresses.filter((address) => !index.nodesByAddress.has(address)))
+    .flatMap((address) => parseIp(address) ?? [])
+  const ofPods = [...podAddressesIn(cluster), ...recorded].map((ip) => prefixOf(ip, addressBitsOf(ip.family)))
+  return [...(usedPodCidrsOf(cluster) ?? []), ...ofPods]
+})
 
 function rejectExcess(pattern: string, policies: readonly ClusterWidePolicy[], { whole, spared }: DenyDraft): void {
   const fault = gateDenyPolicies({
