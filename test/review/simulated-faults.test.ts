@@ -97,6 +97,28 @@ test('no choice deletes a handwritten rule that another workload needs', async (
   })
 })
 
+test('no choice deletes the DNS rule that a name needs, and blocking the name ends that rule', async () => {
+  const shop = await reviewed({
+    platform: 'cilium',
+    workloads: [web],
+    hosts: [...hosts, { id: 'orders', kind: 'outside', name: 'orders.db.example.com', addresses: ['10.20.1.15'] }],
+    calls: [call('shop/web', 'orders', 5432)],
+    policies: [handwritten('closed', { podSelector: {}, policyTypes: ['Egress'] })],
+  })
+  const admitted = () => shop.review.items.filter(({ code }) => code === 'connection-admitted')
+  const [, name] = choiceOf(shop, 'shop/web → orders.db.example.com:5432', 'allow').args
+  await shop.decide(...choiceOf(shop, 'shop/web → cluster DNS:53/UDP and TCP', 'deny').args)
+  await shop.decide('--allow', name)
+  expect(admitted()).toMatchObject([
+    {
+      facts: expect.arrayContaining([expect.objectContaining({ neededByNames: ['orders.db.example.com'] })]),
+      choices: [{ verb: 'allow' }],
+    },
+  ])
+  expect(await shop.decide('--deny', name)).toBeUndefined()
+  expect(admitted()).toEqual([])
+})
+
 test('a denial of the nodes leaves the health probes of ambient mode on that port', async () => {
   const mesh = { kind: 'ambient', namespaces: ['shop'] } as const
   const workloads = [db, ...withMesh({ namespaces: {}, workloads: [] }, mesh).workloads]

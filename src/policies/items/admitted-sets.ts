@@ -42,7 +42,7 @@ import { rulesOfExample } from './example-rules'
 import { evidenceFacts } from './facts'
 import type { Item, RulePart } from './item'
 import { withOnlyId } from './item'
-import { accessOfParts } from './part-access'
+import { accessOfParts, namesThatNeed } from './part-access'
 import { distinct } from './rule-parts'
 
 export function admittedSetItems(view: Assessed): readonly Item<ConnectionAdmitted>[] {
@@ -100,7 +100,9 @@ function admittedSetItem(view: Assessed, denial: Denial, example: Example): Item
   const id = idOfAdmission(denial)
   const [first] = connections
   const stated = conflictingPattern(view, denial, example)
-  const isEnforceable = stated === undefined && canEnforce(view, denial, parts)
+  const isClosable = stated === undefined && canEnforce(view, denial, parts)
+  const names = isClosable ? namesThatNeed(view.workspace, parts) : []
+  const isEnforceable = isClosable && names.length === 0
   const enforcing = choice('remove', { kind: 'enforce-denial', count: parts.length, isUsed: false })
   const item: Item<ConnectionAdmitted> = {
     // A released review gave the item the id of its first recorded connection.
@@ -113,7 +115,8 @@ function admittedSetItem(view: Assessed, denial: Denial, example: Example): Item
       kind: 'connection-admitted',
       count: connections.length,
       example: describeExample(example),
-      ...(!isEnforceable && stated === undefined && { needsHandEdit: true }),
+      ...(!isClosable && stated === undefined && { needsHandEdit: true }),
+      ...(names.length > 0 && { neededByNames: names }),
     },
     facts: connections.length === 0 ? [] : evidenceFacts(connections),
     choices: [acceptance, ...(isEnforceable ? [{ ...enforcing, isSuggested: true }] : [])],

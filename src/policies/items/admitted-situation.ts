@@ -11,4 +11,6 @@ export type ConnectionAdmitted = {
   readonly example?: ExampleConnection
   /** Set if no choice can close it, because its rule admits other connections too. */
   readonly needsHandEdit?: true
+  /** Set if no choice can close it, because the rules for these DNS names work only with its DNS rule. */
+  readonly neededByNames?: readonly string[]
 }

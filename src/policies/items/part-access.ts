@@ -3,11 +3,13 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import type { RuleAccess } from '#policies/access/access-of'
+import { accessOf } from '#policies/access/access-of'
+import { containsEnd } from '#policies/access/beyond'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import type { ClosedPath } from '#policies/handwritten/rule-paths'
 import { accessOfPaths, pathsOfAccess } from '#policies/handwritten/rule-paths'
 import type { Workspace } from '#policies/store/workspace'
-import { parseInput } from '#policies/store/workspace'
+import { parseInput, policiesInFiles } from '#policies/store/workspace'
 import type { ClosedPart, RulePart } from './item'
 
 export function accessOfParts(workspace: Workspace, parts: readonly RulePart[]): readonly RuleAccess[] {
@@ -15,6 +17,17 @@ export function accessOfParts(workspace: Workspace, parts: readonly RulePart[]):
     const input = workspace.get(namespace)
     return input === undefined ? [] : accessOfPaths({ namespace, parsed: parseInput(namespace, input) }, paths)
   })
+}
+
+/** Returns the DNS names whose rules stop working without these parts. Cilium learns the addresses of a name only from its DNS proxy. */
+export function namesThatNeed(workspace: Workspace, parts: readonly RulePart[]): readonly string[] {
+  const proxied = accessOfParts(workspace, parts).filter(({ lookups }) => lookups !== undefined)
+  const names = proxied.flatMap(({ client: pods, policy }) =>
+    accessOf(policiesInFiles(workspace, policy.namespace ?? '')).flatMap(({ client, server }) =>
+      server.kind === 'name' && (containsEnd(pods, client) || containsEnd(client, pods)) ? server.name : [],
+    ),
+  )
+  return [...new Set(names)]
 }
 
 export function pathOfPart({ policy, path, except, isOpenRule }: ClosedPart): ClosedPath {

@@ -83,12 +83,15 @@ const wordings: Wordings = {
         ? 'Go on without a rule for it. It fails once the policies are enforced.'
         : 'Keep the rule. What you blocked goes on working.',
   }),
-  'connection-admitted': ({ count, pattern, example, needsHandEdit }) => ({
+  'connection-admitted': ({ count, pattern, example, needsHandEdit, neededByNames }) => ({
     facts: [
       why(
         `you blocked ${count === 1 && !example ? 'this connection' : 'these connections'}, but ${pattern === undefined ? 'a rule' : `the pattern '${pattern}'`} admits ${example ? `${example.client} → ${example.server} on ${example.ports}` : count === 1 ? 'it' : 'them'}`,
       ),
       ...(needsHandEdit ? [fix('narrow the rule by hand, because it admits other connections too')] : []),
+      ...(neededByNames
+        ? [fix(`block the calls to ${joinWithLimit(neededByNames, 3)} too, because they need this DNS rule`)]
+        : []),
     ],
     accepting: 'Keep the rule. What you blocked goes on working.',
   }),

@@ -41,7 +41,7 @@ import { acceptance, choice, type Risk } from '../choices'
 import { evidenceFacts } from '../facts'
 import type { Item, RulePart } from '../item'
 import { isListedHere } from '../listing'
-import { accessOfParts } from '../part-access'
+import { accessOfParts, namesThatNeed } from '../part-access'
 import { distinct, keyOfPart, partsOf, prefixOf, rulesToClose } from '../rule-parts'
 import { type WideRule, wideRulesAdmitting } from '../wide-rules'
 import { isAcceptedAtOtherEnd } from './applied-policy-open'
@@ -67,7 +67,9 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
     const wide = rulesThatGoWhole(assessed, need)
     const isWide = wide.length > 0
     const deleted = isWide ? distinct(wide.flatMap((rule) => rule.parts)) : parts
-    const removable = removableOf(assessed, connections, deleted)
+    const closable = removableOf(assessed, connections, deleted)
+    const names = namesThatNeed(assessed.workspace, closable)
+    const removable = names.length === 0 ? closable : []
     const ofRanges = closingRanges(
       assessed,
       removable.filter(({ except }) => except === undefined),
@@ -81,7 +83,8 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
       situation: {
         kind: 'connection-admitted',
         count: connections.length,
-        ...(removable.length === 0 && { needsHandEdit: true }),
+        ...(closable.length === 0 && { needsHandEdit: true }),
+        ...(names.length > 0 && { neededByNames: names }),
       },
       facts: evidenceFacts(connections),
       choices: [
