@@ -23,7 +23,9 @@ export async function readProgramOutput(
   { input, ...options }: ExecFileOptions & { readonly input?: string | undefined },
 ): Promise<string> {
   const { file, words, windowsVerbatimArguments } = invocationOf(command, args)
-  const running = promisify(execFile)(file, words, { ...options, encoding: 'utf8', windowsVerbatimArguments })
+  // Helm catches SIGTERM and goes on rendering, so that signal would not enforce a limit.
+  const fixed = { encoding: 'utf8', killSignal: 'SIGKILL', windowsVerbatimArguments } as const
+  const running = promisify(execFile)(file, words, { ...options, ...fixed })
   // The program can exit before it reads its input. Its exit status reports the cause.
   running.child.stdin?.on('error', () => undefined).end(input)
   return (await running).stdout

@@ -77,7 +77,6 @@ export async function runDownloader(tool: string, args: readonly string[], run: 
       HELM_NO_PLUGINS: '1',
     },
     timeout: policy.timeoutSeconds * 1000,
-    killSignal: 'SIGKILL',
   })
   return output.finally(proxy?.close).catch((error: { readonly stderr?: string; readonly killed?: boolean }) => {
     const [refused] = proxy?.refused ?? []
