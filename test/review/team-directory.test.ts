@@ -161,6 +161,19 @@ describe('another cluster stops nothing', () => {
     expect(await policy('allow shop/web internet:443', 'prod')).toMatchObject({ code: 0 })
   })
 
+  test('if its directory for the namespace has only a guarantee so far', async () => {
+    const { never, policy } = await repositoryOf({ 'prod/shop': 'shop' })
+    never('staging/shop', 'shop/* -> internet')
+    expect(await policy('allow shop/web internet:443', 'prod')).toMatchObject({ code: 0 })
+  })
+
+  test('if it has the same policies, and no access file yet', async () => {
+    const { root, never, policy } = await repositoryOf({ prod: 'shop', staging: 'shop' })
+    rmSync(join(root, 'staging/portolan-access.txt'))
+    never('staging', 'shop/* -> internet')
+    expect(await policy('allow shop/web internet:443', 'prod')).toMatchObject({ code: 0 })
+  })
+
   test('if each cluster has a directory for each team', async () => {
     const homes = { 'prod/shop': 'shop', 'prod/payments': 'payments', 'staging/payments': 'payments' }
     const { never, policy } = await repositoryOf(homes)

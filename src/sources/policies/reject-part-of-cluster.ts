@@ -84,13 +84,25 @@ function statementsIn(file: StoredFile): Statements {
 
 /** A cluster has one version of the lines of a namespace, and of each workload and policy. */
 function hasSeveralClusters(repository: GroupedRepository, parent: string, files: readonly Statements[]): boolean {
-  const namespaces = files.flatMap(({ file, namespaces: own }) => (isWithin(parent, file.path) ? own : []))
+  const below = files.filter(({ file }) => isWithin(parent, file.path))
+  const namespaces = below.flatMap((one) => namespacesOfVersion(one, below))
   const entries = repository.entryPoints.filter(({ isSample, location }) => !isSample && isWithin(parent, location))
   return (
     new Set(namespaces).size < namespaces.length ||
     clustersOf(repository).filter(({ directory }) => isWithin(parent, directory)).length > 1 ||
     entries.some((entry) => entry.isRelated && overlappingIn(repository)(entry).some((one) => entries.includes(one)))
   )
+}
+
+/** A directory that has no lines yet is a version of the namespace whose name it shares with the directory of its lines. */
+function namespacesOfVersion({ file, namespaces }: Statements, all: readonly Statements[]): readonly string[] {
+  if (namespaces.length > 0) return namespaces
+  const name = namespaceOfFolder(file)
+  const isOtherVersion = (other: Statements): boolean =>
+    isNamedAfterNamespace(other) &&
+    namespaceOfFolder(other.file) === name &&
+    !isWithin(dirname(file.path), other.file.path)
+  return all.some(isOtherVersion) ? [name] : []
 }
 
 /** Says why the other file can change a verdict or a policy of ours. A line that both sides have changes neither. */
@@ -132,7 +144,11 @@ function findDependency(ours: readonly Statements[], other: Statements, ends: re
 }
 
 function isNamedAfterNamespace({ file, namespaces }: Statements): boolean {
-  return namespaces.includes(namespaceOfDirectory(basename(resolve(dirname(file.path)))))
+  return namespaces.includes(namespaceOfFolder(file))
+}
+
+function namespaceOfFolder({ path }: StoredFile): string {
+  return namespaceOfDirectory(basename(resolve(dirname(path))))
 }
 
 function endsOf({ pattern }: StatedPattern): readonly string[] {
