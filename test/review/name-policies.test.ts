@@ -95,6 +95,30 @@ describe.each(platforms)('$kind', ({ kind, apiVersion, objects, rule, deniedUnde
   })
 })
 
+describe('an ApplicationNetworkPolicy that stays without a rule has no null list', () => {
+  const file = 'policies/shop/shop.api-deployment-names.applicationnetworkpolicy.yaml'
+  const emptied = { podSelector: { matchLabels: { app: 'api' } }, policyTypes: ['Egress'] }
+
+  test('after a review denies the name of an applied one', async () => {
+    const shop = statedCluster(sketchOf(eks, pay))
+    const [id] = deniedIds(await shop.review('--start', 'all'), 'pay.example.net')
+    await shop.close()
+    shop.record(sketchOf(`${eks}---\n${shop.read(file)}`, pay))
+    expect(await shop.review('--deny', id)).toMatchObject({ status: 'ready' })
+    expect(parse(shop.read(file)).spec).toEqual(emptied)
+  })
+
+  test('after policy block, and takes the name again', async () => {
+    const shop = statedCluster(sketchOf(eks, pay))
+    await shop.close()
+    const words = ['shop/api', 'pay.example.net:443', './policies', '--from', './cluster.yaml']
+    expect(await shop.run('policy', 'block', ...words)).toMatchObject({ code: 0 })
+    expect(parse(shop.read(file)).spec).toEqual(emptied)
+    expect(await shop.run('policy', 'allow', ...words)).toMatchObject({ code: 0 })
+    expect(parse(shop.read(file)).spec.egress).toHaveLength(1)
+  })
+})
+
 function deniedIds({ items }, name: string): string[] {
   return items.filter(({ title }) => title.includes(name)).map(({ id }) => id)
 }

@@ -59,7 +59,7 @@ function renderRules(content: PolicyContent): CommentedPolicy {
   const inDirection = (direction: Direction): readonly CommentedRule[] | undefined => {
     const plain = rules.filter((rule) => rule.direction === direction && rule.lookup === undefined)
     const all = [...renderGroups(content, plain), ...(direction === 'egress' ? renderLookups(content) : [])]
-    if (all.length > 0 || (typeof kind !== 'string' && direction === 'egress')) return all
+    if (all.length > 0) return all
     return isCilium ? [{ comments: [emptyRuleComment], rule: {} }] : undefined
   }
   const [ingress, egress, pods] = [inDirection('ingress'), inDirection('egress'), withPlainLabels(subject.pods)]
