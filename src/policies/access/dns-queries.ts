@@ -35,6 +35,12 @@ export function hasDnsQueries({ server, ports }: Served, dns: PlatformDns): bool
   )
 }
 
+/** True if the access has only the ports and the servers of cluster DNS. A server can also be an address, such as that of a cache on the node. */
+export function hasOnlyDnsQueries({ server, ports }: Served, dns: PlatformDns): boolean {
+  const servers = [...inKubeSystem, ...(dns?.servers ?? [])]
+  return containsPorts(dnsPortsOf(dns), ports) && servers.some((one) => containsEnd(one, server))
+}
+
 export function dnsPortsOf(dns: PlatformDns): readonly AccessPort[] {
   return [...usualPorts, ...(dns?.ports ?? [])]
 }

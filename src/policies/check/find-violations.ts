@@ -4,8 +4,10 @@ import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { Access, AccessPort } from '#policies/access/access'
 import { allPorts } from '#policies/access/access'
 import { accessSides } from '#policies/access/access-line'
+import { hasOnlyDnsQueries } from '#policies/access/dns-queries'
 import type { Pattern } from '#policies/patterns/pattern'
 import { everyPort, intersectPorts, portProtocols, portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
+import { leavesOutDns } from '#policies/patterns/server-ports'
 import type { Decisions } from '#policies/store/decisions'
 import type { PatternTest } from '#policies/store/exceptions'
 import { exceptionsAmong } from '#policies/store/exceptions'
@@ -26,7 +28,6 @@ export function findViolations(
   permits: readonly Permit[],
 ): readonly LineViolation[] {
   const guarantees = guaranteesOf(context, decisions)
-  // Cluster DNS is part of a pattern only if the pattern names it.
   const calls = permits.filter(({ facts }) => facts.by !== 'platform' && facts.lookups === undefined)
   return calls.flatMap((permit) => {
     const found = guarantees.flatMap(({ guarantee, exceptions }) => {
@@ -60,6 +61,8 @@ export function relateToGuarantee(
     accessSides.map((side) => relateToPattern(context, access[side], guarantee[side], side)),
   )
   if (relation === 'apart') return relation
+  // Cluster DNS is part of a pattern only if the pattern names it, whoever has written the line.
+  if (leavesOutDns(guarantee) && hasOnlyDnsQueries(access, context.platform.dns)) return 'apart'
   // An exception must have the part that the line and the guarantee have in common.
   const hasCommonEnds = ({ pattern }: StatedPattern): boolean =>
     accessSides.every(
