@@ -151,6 +151,12 @@ test('a guarantee in a parent directory applies to a plain directory, and stays 
   expect(await policy('compile --check', 'policies')).toMatchObject({ code: 0 })
 })
 
+test('a directory with only a guarantee stops a command, although it has the name of the namespace', async () => {
+  const { never, policy } = await repositoryOf(teams)
+  never('guarantees/shop', 'shop/* -> internet')
+  expect(await policy('allow shop/web internet:443', 'policies')).toMatchObject(refusal('shop/* -> internet'))
+})
+
 describe('another cluster stops nothing', () => {
   test.each([
     ['the same namespace', { prod: 'shop', staging: 'shop' }, 'shop/* -> internet'],
@@ -161,9 +167,10 @@ describe('another cluster stops nothing', () => {
     expect(await policy('allow shop/web internet:443', 'prod')).toMatchObject({ code: 0 })
   })
 
-  test('if its directory for the namespace has only a guarantee so far', async () => {
-    const { never, policy } = await repositoryOf({ 'prod/shop': 'shop' })
-    never('staging/shop', 'shop/* -> internet')
+  test('if it is a copy from before the namespace had lines, also without Git', async () => {
+    const { root, never, policy } = await repositoryOf({ 'prod/shop': 'shop', 'base/shop': 'shop' })
+    for (const path of ['.git', 'base/shop/portolan-access.txt']) rmSync(join(root, path), { recursive: true })
+    never('base/shop', 'shop/* -> internet')
     expect(await policy('allow shop/web internet:443', 'prod')).toMatchObject({ code: 0 })
   })
 

@@ -15,7 +15,7 @@ import { parseAccessOf, parseDecisionsOf } from '#policies/store/decision-store'
 import { accessPathOf } from '#policies/store/decisions'
 import { printRowSet } from '#policies/store/lines/row'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
-import { basename, dirname, join, relative, resolve } from '#system/paths'
+import { basename, dirname, join, listRecursively, relative, resolve } from '#system/paths'
 import { isWithin } from '../repository/boundary'
 import { settingsFileName } from '../repository/settings'
 import { clustersOf, readsBelow } from './find-clusters'
@@ -94,15 +94,24 @@ function hasSeveralClusters(repository: GroupedRepository, parent: string, files
   )
 }
 
-/** A directory that has no lines yet is a version of the namespace whose name it shares with the directory of its lines. */
+/** A directory without lines is a version of a namespace if it is in a copy of the tree that has them. Its name alone proves nothing. */
 function namespacesOfVersion({ file, namespaces }: Statements, all: readonly Statements[]): readonly string[] {
   if (namespaces.length > 0) return namespaces
   const name = namespaceOfFolder(file)
   const isOtherVersion = (other: Statements): boolean =>
     isNamedAfterNamespace(other) &&
     namespaceOfFolder(other.file) === name &&
-    !isWithin(dirname(file.path), other.file.path)
+    haveCommonManifest(treeOf(file), treeOf(other.file))
   return all.some(isOtherVersion) ? [name] : []
+}
+
+const treeOf = ({ path }: StoredFile): string => dirname(dirname(resolve(path)))
+
+/** Unrelated trees can each have a kustomization. */
+function haveCommonManifest(first: string, second: string): boolean {
+  if (isWithin(first, second) || isWithin(second, first)) return false
+  const paths = undefinedOnError(() => listRecursively(first)) ?? []
+  return paths.some((path) => /(?<!kustomization)\.ya?ml$/.test(path) && isFile(join(second, path)))
 }
 
 /** Says why the other file can change a verdict or a policy of ours. A line that both sides have changes neither. */
