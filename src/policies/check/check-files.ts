@@ -19,7 +19,7 @@ import {
   wrongEndsOfGuarantees,
 } from './check-ends'
 import { checkGuarantees } from './check-guarantees'
-import { conflictsOfInheritedRules } from './check-inherited-rules'
+import { checkInheritedGuarantees, conflictsOfInheritedRules } from './check-inherited-rules'
 import { checkLookups } from './check-lookups'
 import { doubtsOfOpenEnds } from './check-open-ends'
 import { checkOtherEnds } from './check-other-ends'
@@ -90,6 +90,7 @@ function checkDirectory(
     { conflicts: ofRules },
     { conflicts: conflictsOfInheritedRules(workspace, namespaces) },
     checkGuarantees(files, namespaces),
+    ...checkInheritedGuarantees(files, namespaces),
     { conflicts: wrongEndsOfGuarantees(files).filter((one) => concerns(one, namespaces)) },
     { conflicts: conflictsOfWorkloads(files, namespaces) },
     { conflicts: conflictsOfDns(files, namespaces) },
