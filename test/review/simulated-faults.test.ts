@@ -598,3 +598,17 @@ test('blocking a name makes a question of a call to an address that its rule may
   expect(await shop.decide('--deny', id)).toBeUndefined()
   expect(shop.review.items.find(({ title }) => title === 'shop/web → 10.30.0.5:443').code).toBe('connection-denied')
 })
+
+test('a pattern gets its lost rule back, although the rule for a Service of its pods has stayed', async () => {
+  const shop = await reviewed({
+    platform: 'eks-auto',
+    workloads: [{ ...web, labels: { tier: 'public' } }, db],
+    calls: [call('shop/db', 'shop/web', 8080)],
+  })
+  const pattern = 'shop/app=db -> */tier=*:8080'
+  expect(await shop.decide('--allow', pattern, '--allow', 'all')).toBeUndefined()
+  const wide = shop.review.items.find(({ code, title }) => code === 'rule-wide' && title.startsWith('shop/db'))
+  expect(await shop.decide('--remove', wide.id)).toBeUndefined()
+  expect(await shop.decide(...choiceOf(shop, pattern, 'allow').args)).toBeUndefined()
+  expect(shop.review.items.map(({ code }) => code)).not.toContain('pattern-denied')
+})

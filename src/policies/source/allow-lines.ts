@@ -81,7 +81,7 @@ export function allowLines(
 
 /** True if the lines of a namespace have each connection of a pattern, in each direction that it closes. */
 function hasEveryEnd(
-  { line, lines }: CompiledNamespace,
+  { file, line, lines }: CompiledNamespace,
   { id, pattern }: StatedPattern,
   connections: readonly string[],
 ): boolean {
@@ -90,15 +90,19 @@ function hasEveryEnd(
     return deniesByDefault(line, direction) && isPods(end) && matchesGlob(end.namespace, line.name)
   })
   const isWhole = pattern.ports?.ranges !== 'any' && connections.length === pattern.ports?.ranges.length
-  const has = (direction: Direction, isOwn: (facts: LineFacts) => boolean): boolean =>
-    lines.permits.some((permit) => permit.direction === direction && isOwn(permit.facts))
+  // The further rows of the platform have the same id, and can outlast the rule of the pattern itself.
+  const stated = parseAccessOf(file).rows.flatMap((row) => (row.patterns.some((one) => one.id === id) ? row.lines : []))
+  const hasPattern = (direction: Direction): boolean =>
+    stated.some((one) => one.id === id && one.direction === direction)
   const hasConnections = (direction: Direction): boolean =>
     isWhole &&
-    connections.every((connection) => has(direction, ({ title, by }) => title === connection && by !== 'baseline'))
-  return (
-    closed.length > 0 &&
-    closed.every((direction) => has(direction, (facts) => facts.id === id) || hasConnections(direction))
-  )
+    connections.every((connection) =>
+      lines.permits.some(
+        (permit) =>
+          permit.direction === direction && permit.facts.title === connection && permit.facts.by !== 'baseline',
+      ),
+    )
+  return closed.length > 0 && closed.every((direction) => hasPattern(direction) || hasConnections(direction))
 }
 
 /** Returns a test for the denials of exactly the pattern's ends, on some of its ports. A wider denial spares the pattern, and stays. */
