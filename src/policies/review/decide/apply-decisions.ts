@@ -6,8 +6,6 @@ import { namespacesOfLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { heldViewsOf } from '#policies/assessment/lines-of-view'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { compile } from '#policies/compile/compile'
-import { keyOfPlaced } from '#policies/compile/compiled-rule'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { openItems } from '#policies/items/codes/rule-open'
 import type { ChosenItem, ListedItem } from '#policies/items/item'
@@ -18,8 +16,6 @@ import { closeText, joinClosingTexts } from '#policies/items/rows/close-text'
 import { rowsForGroupsOfNotes } from '#policies/items/rows/group-rows'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { namespacesEditedSince } from '#policies/reconcile/edited-since'
-import { writtenRulesOf } from '#policies/reconcile/own-policies'
-import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { type ChoiceText, redeciding } from '#policies/source/choice-text'
 import { ConflictRefusal } from '#policies/source/reject-conflicts'
 import type { Workspace } from '#policies/store/workspace'
@@ -76,12 +72,12 @@ function withDenialsCompiled(
   const stored = ids.flatMap((id) => linesWithId(given.decisions, id)).filter(({ verb }) => verb === 'deny')
   if (stored.length === 0) return workspace
   const assessment = assess(workspace, given.judged)
-  const changed = heldViewsOf(assessment, stored.flatMap(namespacesOfLine)).flatMap((view) => {
-    const compiled = compiledNamespaceOf(workspace, view.namespace)
-    const denied = compiled && compile(compiled.lines, compiled.target.platform).denied
-    if (!writtenRulesOf(view).some((rule) => denied?.has(keyOfPlaced(rule)))) return []
-    return stored.map((line) => ({ ...redeciding(view.namespace, line.id, () => undefined), denies: accessIn(line) }))
-  })
+  const changed = stored.flatMap((line) =>
+    heldViewsOf(assessment, namespacesOfLine(line)).map(({ namespace }) => ({
+      ...redeciding(namespace, line.id, () => undefined),
+      denies: accessIn(line),
+    })),
+  )
   return followAcceptances(assessment, writeChoice(assessment, { changed }, assess), assess)
 }
 

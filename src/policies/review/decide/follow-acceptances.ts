@@ -10,11 +10,15 @@ import { namespacesEditedSince } from '#policies/reconcile/edited-since'
 import { printDecision } from '#policies/store/decisions-text'
 import type { Workspace } from '#policies/store/workspace'
 
-/** An accepted rule stays accepted. The edit from `before` to `after` must add only rules that the user has chosen. */
+/**
+ * An accepted rule stays accepted. The edit from `before` to `after` must add only rules that the user has chosen.
+ * `reasonIn` has the reason for a new rule of a namespace.
+ */
 export function renewAcceptances(
   before: ClusterAssessment,
   after: ClusterAssessment,
   namespaces: readonly string[],
+  reasonIn: (namespace: string) => string | undefined = () => undefined,
 ): Workspace {
   const renewed = namespaces.flatMap((namespace) => {
     const former = openItems(viewOf(before, namespace), directions)
@@ -29,7 +33,11 @@ export function renewAcceptances(
     removeDecisions(after.workspace, renewed),
     renewed.map(({ namespace, ...accepted }) => ({
       namespace,
-      line: printDecision({ ...accepted, verb: 'accept', reason: before.decisions.byId.get(accepted.id)?.reason }),
+      line: printDecision({
+        ...accepted,
+        verb: 'accept',
+        reason: before.decisions.byId.get(accepted.id)?.reason ?? reasonIn(namespace),
+      }),
     })),
   )
 }

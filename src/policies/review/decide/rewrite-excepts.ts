@@ -4,9 +4,8 @@ import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cl
 import { viewOf } from '#policies/assessment/namespace-view'
 import { sharedExceptItems } from '#policies/items/codes/rule-except'
 import { pathOfPart } from '#policies/items/part-access'
-import { namespacesEditedSince } from '#policies/reconcile/edited-since'
 import type { Workspace } from '#policies/store/workspace'
-import { renewAcceptances } from './follow-acceptances'
+import { followAcceptances } from './follow-acceptances'
 import { writeChoice } from './write-choice'
 
 export function isRewrite(assessment: ClusterAssessment, id: string): boolean {
@@ -20,6 +19,5 @@ export function rewriteExcepts(before: ClusterAssessment, ids: readonly string[]
       .flatMap((item) => (ids.includes(item.id) ? item.parts : []))
       .map((part) => ({ namespace, path: pathOfPart({ ...part, except: [] }) })),
   )
-  const edited = writeChoice(before, { parts }, assess)
-  return renewAcceptances(before, assess(edited, before.judged), namespacesEditedSince(before.workspace, edited))
+  return followAcceptances(before, writeChoice(before, { parts }, assess), assess)
 }

@@ -1,17 +1,14 @@
 /** Stores and withdraws the rows for every pod: the baselines, and the DNS proxy. */
 
-import { directions } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Baseline, connectionOfBaseline, idOfBaseline } from '#policies/assessment/baselines'
-import { heldNamespacesOf, isHeld, viewOf } from '#policies/assessment/namespace-view'
-import { type OpenRulesView, openItems } from '#policies/items/codes/rule-open'
-import type { Acceptance } from '#policies/items/item'
+import { heldNamespacesOf, isHeld } from '#policies/assessment/namespace-view'
 import { type BaselineOffer, rowsOfOffers } from '#policies/items/rows/baseline-rows'
 import { deletedEverywhere } from '#policies/items/rows/close-text'
 import { removeDecisions } from '#policies/reconcile/edit-workspace'
 import type { Workspace } from '#policies/store/workspace'
 import type { Choices } from './choose-items'
-import { followAcceptances } from './follow-acceptances'
+import { followAcceptances, renewAcceptances } from './follow-acceptances'
 import { writeChoice } from './write-choice'
 import { storeWithoutLine } from './write-denials'
 
@@ -29,25 +26,22 @@ export function writeOffers(
   const baselines = offers.filter((offer) => offer !== 'dns-proxy')
   const peers = baselines.map(({ peer }) => peer.namespace).filter((name) => isHeld(before, name))
   const edited = writeChoice(before, { added: rowsOfOffers(before, offers, namespaces, reasons) }, assess)
-  const after = assess(edited, before.judged)
   const reasonOf = (baseline: Baseline | undefined): string | undefined =>
     baseline && reasons?.get(idOfBaseline(baseline))
-  const acceptances = [
-    ...baselines.flatMap((one) =>
-      namespaces.map((namespace) => ({
-        namespace,
-        id: idOfBaseline(one),
-        subject: connectionOfBaseline(one),
-        reason: reasonOf(one),
-      })),
-    ),
-    ...peers.flatMap((name) => {
-      const reason = reasonOf(baselines.find(({ peer }) => peer.namespace === name))
-      return newOpenRules(viewOf(before, name), viewOf(after, name)).map((one) => ({ ...one, reason }))
-    }),
-  ]
-  const decisions = acceptances.map((one) => ({ ...one, verb: 'accept' as const }))
-  return storeWithoutLine(edited, decisions)
+  // Whoever takes a baseline has accepted the peer's rule for every pod.
+  const accepted = renewAcceptances(before, assess(edited, before.judged), [...new Set(peers)], (name) =>
+    reasonOf(baselines.find(({ peer }) => peer.namespace === name)),
+  )
+  const decisions = baselines.flatMap((one) =>
+    namespaces.map((namespace) => ({
+      namespace,
+      verb: 'accept' as const,
+      id: idOfBaseline(one),
+      subject: connectionOfBaseline(one),
+      reason: reasonOf(one),
+    })),
+  )
+  return storeWithoutLine(accepted, decisions)
 }
 
 /** Undoes baselines. The connections that depended on them, and that nobody has allowed, become items again. */
@@ -64,13 +58,4 @@ export function withdrawBaselines(
   )
   const lines = heldNamespacesOf(given).flatMap((namespace) => ids.map((id) => ({ namespace, id })))
   return removeDecisions(edited, lines)
-}
-
-/**
- * Returns the acceptances of the open rules that the edit adds.
- * Whoever takes a baseline has accepted the peer's rule for every pod.
- */
-function newOpenRules(before: OpenRulesView, after: OpenRulesView): readonly Acceptance[] {
-  const known = new Set(openItems(before, directions).map(({ id }) => id))
-  return openItems(after, directions).flatMap(({ id, accepts = [] }) => (known.has(id) ? [] : accepts))
 }
