@@ -4,9 +4,10 @@ import { cpSync, renameSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { decisionsCase, ids } from '../support/decisions-cases'
 import { copyOfCase } from '../support/review-copy'
-import { expandLines, linesWithVerb, withoutId } from '../support/stored-lines'
+import { expandLines, linesWithVerb } from '../support/stored-lines'
 
 const group = ['--group', 'shop/role=search']
+const denialOfHot = /^deny shop\/web -> shop\/hot:32768-60999.*/m
 const denials = (text) => text.split('\n').filter((line) => line.startsWith('deny'))
 
 test('the removal of a range by the id of its item keeps its reason', async () => {
@@ -14,6 +15,30 @@ test('the removal of a range by the id of its item keeps its reason', async () =
   await shop.review('--allow', 'usual', '--allow', ids.rangeOfHot)
   await shop.review('--remove', ids.rangeOfHot, '--reason', 'not needed')
   expect(shop.read('policies/portolan-decisions.txt')).toMatch(/^ask .*shop\/hot.*reason="not needed"/m)
+})
+
+describe.each([
+  ['ports', ids.rangeOfHot, 'shop/web -> shop/hot:32768-60999'],
+  ['pool', ids.smallBlock, 'shop/hot -> 10.30.0.0/28:443'],
+  ['visitors', ids.publicClientsOfHot, 'internet -> shop/hot:9200'],
+])('the line of a range (%s)', (record, id, set) => {
+  test.each(['allow', 'deny'])('has no stored id or name after --%s', async (verb) => {
+    const shop = decisionsCase(record)
+    await shop.review(`--${verb}`, id)
+    const rows = shop.read('policies/portolan-access.txt').split('\n')
+    const own = rows.filter((row) => row.startsWith(`${verb} ${set} `))
+    expect(own).toEqual([expect.stringMatching(/ \|(?: (?:by|date|scope)=\S+)+$/)])
+  })
+
+  test('is named by the refusal to allow what it denies', async () => {
+    const shop = decisionsCase(record)
+    await shop.review('--deny', id)
+    const before = shop.files()
+    const err = expect.stringMatching(/portolan-access\.txt:\d+: --allow \w+ conflicts with "deny /)
+    expect(await shop.reviewAsText('--allow', id)).toMatchObject({ code: 2, err })
+    expect((await shop.reviewAsText('--deny', id)).err).toBe('')
+    expect(shop.files()).toEqual(before)
+  })
 })
 
 describe('a denied range of ports', () => {
@@ -31,7 +56,7 @@ describe('a denied range of ports', () => {
     await shop.review('--allow', 'usual', '--deny', ids.rangeOfHot, '--allow', ids.rangeOfCold)
     await shop.review(...group)
     const file = 'policies/portolan-access.txt'
-    shop.write(file, withoutId(shop.read(file), ids.rangeOfHot))
+    shop.write(file, shop.read(file).replace(denialOfHot, ''))
     expect(await shop.can('shop/web', 'shop/hot:34611')).toBe(false)
     expect((await shop.run('policy compile ./policies')).err).toBe('')
     expect(await shop.can('shop/web', 'shop/hot:34611')).toBe(true)
@@ -72,7 +97,7 @@ describe('a denied range of ports', () => {
     expect(await shop.review('--flows', shop.path('next-port.jsonl'))).toMatchObject({ code: 0 })
 
     const file = 'policies/portolan-access.txt'
-    shop.write(file, withoutId(shop.read(file), ids.rangeOfHot))
+    shop.write(file, shop.read(file).replace(denialOfHot, ''))
     const again = await shop.review()
     expect(again.code).toBe(1)
     expect(again.items.map(({ id }) => id)).toContain(ids.rangeOfHot)
@@ -89,7 +114,8 @@ describe('the copy of the decisions', () => {
     await shop.review('--allow', 'usual', '--deny', id)
     // The format of the copy has no list of ports and no `*`.
     const copied = shop.read('policies/zz-shop.default-deny-ingress.networkpolicy.yaml').match(/^ +deny .*/gm)
-    expect(copied.map((line) => line.trim())).toEqual([`deny ${id} ${title}`])
+    const [, storedId] = /^deny (\w+)/m.exec(expandLines(shop.read('policies/portolan-access.txt')))
+    expect(copied.map((line) => line.trim())).toEqual([`deny ${storedId} ${title}`])
     const explain = () => shop.run('explain --from ./objects.yaml --from ./policies', ...call)
     expect((await explain()).out).toMatch(/blocked\s+on\s+purpose/)
     rmSync(shop.path('policies/portolan-decisions.txt'))

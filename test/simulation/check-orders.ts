@@ -1,7 +1,6 @@
 /** The files depend only on the decisions: every order of the same ones gives identical policies, and an undo needs no flows. */
 
 import type { Random } from '../random/random'
-import { withoutId } from '../support/stored-lines'
 import { forbidsDefaultDeny, isLookup } from './patterns'
 import { type Choice, type Item, isNamedBy } from './review-output'
 import { type Session, Violation } from './session'
@@ -52,8 +51,11 @@ export async function checkOrders(session: Session, random: Random): Promise<voi
     ['--ask', id, ...others],
     ['--allow', id],
   ])
+  const former = session.files().flatMap(({ text }) => text.split('\n'))
   const deleteDenial = (): void =>
-    session.editDecisions((text) => (/^namespace /m.test(text) ? withoutId(text, id) : text))
+    session.editDecisions((text) =>
+      /^namespace /m.test(text) ? text.replaceAll(/^deny .*/gm, (line) => (former.includes(line) ? line : '')) : text,
+    )
   if (isSingle) await compare('denial-changes-files', [['--deny', id], deleteDenial, all])
 }
 

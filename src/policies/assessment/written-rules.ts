@@ -10,7 +10,8 @@ import { type AccessLine, allowedBy, groupsOfLine, namespacesOfLine, withGroupEn
 import { accessOf, type EditablePolicy, type RuleAccess } from '#policies/access/access-of'
 import { compareWith, containsEnd, within } from '#policies/access/beyond'
 import { indexServingRules } from '#policies/access/join-access'
-import { idsOfAccess, idsOfNeed } from '#policies/decisions/ids'
+import { idsOfNeed } from '#policies/decisions/ids'
+import { idsOfAccess } from '#policies/decisions/range-lines'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { type HasWrittenRule, homeOf, type Need } from '#policies/needs/need'
 import type { Decisions } from '#policies/store/decisions'
@@ -28,7 +29,7 @@ export function allowedLinesOfNeed(
   { decisions }: { readonly decisions: Decisions },
   need: Need,
 ): readonly AccessLine[] {
-  return allowedLinesOf(decisions, idsOfAccess(need))
+  return allowedLinesOf(decisions, idsOfAccess(decisions, need))
 }
 
 /** Returns a test for the connections that were allowed, which also holds after their server has moved. */

@@ -10,8 +10,8 @@ import { selectsPod } from '#policies/assessment/assessed-access'
 import { type Assessed, hasDefaultDeny, isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { rulesServingIn } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { idOfAccess } from '#policies/decisions/ids'
 import { endsOfOwner } from '#policies/decisions/owner-ends'
+import { idOfLine } from '#policies/decisions/range-lines'
 import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { counterpartOf, needsOfOwner, type Replacement } from '#policies/items/replacements'
 import { selectsOnly } from '#policies/items/rule-ends'
@@ -30,7 +30,9 @@ export function inheritedLinesOf(assessment: ClusterAssessment, replacement: Rep
     ends.some(isFormer) ? endsOfOwner(inventory, successor) : ends
   const recorded = new Map(
     needsOfOwner(assessment, former).flatMap((need) =>
-      [undefined, need.bundle?.widening].map((widening) => [idOfAccess(need, widening), { need, widening }] as const),
+      [undefined, need.bundle?.widening].map(
+        (widening) => [idOfLine(decisions, need, widening), { need, widening }] as const,
+      ),
     ),
   )
   return decisions.access.lines
@@ -44,7 +46,7 @@ export function inheritedLinesOf(assessment: ClusterAssessment, replacement: Rep
       if (need && (isDeniedByUser(assessment, need) || guaranteeAgainst(assessment, need))) return []
       const renamed: AccessLine = {
         ...line,
-        id: need ? idOfAccess(need, known.widening) : itemId('denied', '', `${line.id} for ${successor.key}`),
+        id: need ? idOfLine(decisions, need, known.widening) : itemId('denied', '', `${line.id} for ${successor.key}`),
         clients: renameEnds(line.clients),
         servers: renameEnds(line.servers),
         title: line.title?.replaceAll(/[^\s:]+/g, (word) =>

@@ -30,8 +30,9 @@ import { parseConnection } from '#policies/store/parse-subject'
 import { setDenialsOf } from '#policies/store/spared-lines'
 import { isSet, isSetOfPeers, isSetOfPods, namespacesInSubject } from '#policies/store/titled-ends'
 import { isInSet, setOfNeed } from './denied-sets'
-import { formerProxyNeeds, idOfNeed, idsOfNeed, idsOfRange, membersOf, mergedEnd } from './ids'
+import { formerProxyNeeds, idOfNeed, idsOfNeed, membersOf, mergedEnd } from './ids'
 import { ownersWithTitle } from './owners-by-title'
+import { idsOfRange } from './range-lines'
 import { sparedBy } from './spared-sets'
 import { type Deciding, hasTakenOver, linesWithId } from './stored-ends'
 
@@ -86,7 +87,7 @@ function isUndecidedRange({ decisions }: Deciding, need: Need): boolean {
   return (
     need.bundle?.widening?.ports !== undefined &&
     isPrediction(need) &&
-    idsOfRange(need).every((id) => linesWithId(decisions, id).length === 0) &&
+    idsOfRange(decisions, need).every((id) => linesWithId(decisions, id).length === 0) &&
     !hasDeclinedRange(decisions, need)
   )
 }

@@ -2,6 +2,7 @@
 
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
+import { printPortRange } from '#base/port-range'
 import { ambientProbeAddresses } from '#flows/identify-peer'
 import { istiodPort } from '#network/istio/membership'
 import {
@@ -14,11 +15,15 @@ import {
   namedEnd,
   namespacesOf,
   ownersOf,
+  type Side,
+  sides,
   type Widening,
   workloadEnd,
 } from '#policies/needs/need'
+import type { DecidedConnection } from '#policies/store/decisions'
 import { theNodes } from '#policies/store/end-titles'
 import { type ItemKind, itemId } from '#policies/store/item-id'
+import { namespacesInSubject, parseTitledEnd } from '#policies/store/titled-ends'
 
 /** The one id of a connection, from whichever end it is viewed. `change` tells apart the reasons for which it is unknown. */
 export function idOfNeed(need: Need, kind: ItemKind = 'denied', change = ''): string {
@@ -92,7 +97,7 @@ export function mergedEnd({ owner }: End): End | undefined {
   return workloadEnd({ ...owner, key: `${namespace}/${kind}/${name}`, name })
 }
 
-/** The id under which the access of a need is stored. The addresses or ports of a range share one for each pair of workloads. */
+/** The needs of one line have the same result. It is the stored id only of a line whose words cannot name its connections. */
 export function idOfAccess(need: Need, widening: Widening | undefined): string {
   const { source, target, protocol, bundle } = need
   if (widening === undefined || bundle?.widening === undefined) return idOfNeed(need)
@@ -102,22 +107,29 @@ export function idOfAccess(need: Need, widening: Widening | undefined): string {
   return idOfRange(need, `${source.key} ${target.key} ${protocol}${portSource === 'kernel' ? '' : ` ${ports.from}`}`)
 }
 
-/** Every id under which a release has stored the range of a need, or named it in the comment of a rule. */
-export function idsOfRange(need: Need): readonly string[] {
+/** The id that follows from the words of a set. `keys` are those of the workloads at its ends. */
+export function idOfSet(set: DecidedConnection, keys: Readonly<Record<Side, string | undefined>>): string {
+  const { port, endPort = port, protocol } = set
+  const [source, target] = sides.map(
+    (side) => keys[side] ?? (parseTitledEnd(set[side])?.kind === 'name' ? namedEnd(set[side], 'name').key : set[side]),
+  )
+  const ports = printPortRange({ from: port, to: endPort }, '-')
+  return itemId('denied', namespacesInSubject(set)[0] ?? '', `${source} ${target} ${ports}/${protocol}`)
+}
+
+/** The ids that releases up to 0.14.0 stored in the line of a need's range. The second is that of a range that had grown. */
+export function earlierIdsOfRange(need: Need): readonly string[] {
+  const { widening } = need.bundle ?? {}
+  if (widening === undefined) return []
+  const id = idOfAccess(need, widening)
+  return [id, itemId('denied', '', `${id} grown to ${widening.text}`)]
+}
+
+/** The ids under which still older releases named the range of a need in the comment of a rule. */
+export function commentedIdsOfRange(need: Need): readonly string[] {
   const { bundle } = need
   if (bundle?.widening === undefined) return []
-  const ofOffer = itemId('denied', homeOf(need.standIn ?? need), bundle.key)
-  return [...new Set([idOfAccess(need, bundle.widening), idOfGrownRange(need), idOfRange(need, bundle.key), ofOffer])]
-}
-
-/** The id under which the range of a need is stored if a narrower one has taken `idOfAccess`. */
-export function idOfGrownRange(need: Need): string {
-  return itemId('denied', '', `${idOfAccess(need, need.bundle?.widening)} grown to ${need.bundle?.widening?.text}`)
-}
-
-/** Every id under which the access of a need can be stored. */
-export function idsOfAccess(need: Need): readonly string[] {
-  return [...new Set([...idsOfNeed(need), idOfInternetOffer(idOfNeed(need)), ...idsOfRange(need)])]
+  return [idOfRange(need, bundle.key), itemId('denied', homeOf(need.standIn ?? need), bundle.key)]
 }
 
 function idOfRange(need: Need, key: string): string {

@@ -13,8 +13,9 @@ import { dayMicros } from '#policies/record/traffic'
 import type { Decisions, Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { setOfLine } from './denied-sets'
-import { idOfNeed, idsOfRange } from './ids'
+import { idOfNeed } from './ids'
 import { endsOfOwner } from './owner-ends'
+import { idsOfRange } from './range-lines'
 import { type Deciding, hasTakenOver, linesOfWait, linesWithId } from './stored-ends'
 
 /** After this many days without an answer, a waiting connection fails the review. */
@@ -71,7 +72,7 @@ export function waitIdOfRange({ decisions, inventory }: Deciding, need: Need): s
   const { bundle, source, target, protocol, port } = need
   const hasOwner = (ends: readonly AccessEnd[], { owner }: End): boolean =>
     owner !== undefined && endsOfOwner(inventory, owner).some((own) => ends.some((end) => containsEnd(end, own)))
-  const ofRange = idsOfRange(need).flatMap((id) => linesWithId(decisions, id))
+  const ofRange = idsOfRange(decisions, need).flatMap((id) => linesWithId(decisions, id))
   const isInside = ({ clients, servers, ports }: AccessLine): boolean =>
     containsPorts(ports, [accessPort(protocol, port)]) &&
     hasOwner(clients, source) &&

@@ -32,7 +32,6 @@ import { distinctEnds } from '#policies/access/access-text'
 import { endsBehind, podsWithLabels, portsBehind, tunnelEndsOf } from '#policies/access/platform-access'
 import { platformFactsOf } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { idOfNeed } from '#policies/decisions/ids'
 import { endsOfOwner } from '#policies/decisions/owner-ends'
 import { idOfLine } from '#policies/decisions/range-lines'
 import { theInternet } from '#policies/needs/address-ranges'
@@ -68,7 +67,8 @@ export function nameOfLine(
   widening: Widening | undefined,
 ): Required<Pick<LineFacts, 'id' | 'title'>> {
   const id = idOfLine(decisions, need, widening)
-  const { client, server, ports } = id === idOfNeed(need) || !need.bundle ? nameOfNeed(need) : need.bundle.name
+  const { client, server, ports } =
+    widening === undefined || need.bundle?.widening === undefined ? nameOfNeed(need) : need.bundle.name
   const nameOf = (end: End, ofRange: string | null): string => (end.owner === undefined && ofRange) || end.title
   return { id, title: `${nameOf(need.source, client)} → ${nameOf(need.target, server)}${ports}` }
 }

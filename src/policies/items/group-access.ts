@@ -159,7 +159,7 @@ export function chosenWidening(given: Assessed, need: Need): Widening | undefine
  * A call that only passes through the rule of another decision gets none, and neither does an undecided one.
  */
 export function isWantedForGroup(assessment: ClusterAssessment, need: Need): boolean {
-  // A range that has grown keeps the id of its former line, which lacks the new addresses.
+  // The former line of a range that has grown lacks the new addresses.
   const hasNeed = (line: AccessLine): boolean => {
     const set = setOfLine(line)
     return (

@@ -7,8 +7,8 @@ import { accessSides, canBeWidened } from '#policies/access/access-line'
 import { printAccessEnds, printAccessPorts } from '#policies/access/access-text'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { idsOfAccess } from '#policies/decisions/ids'
 import { endsOfOwner } from '#policies/decisions/owner-ends'
+import { idsOfAccess } from '#policies/decisions/range-lines'
 import { type Need, workloadEnd } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 
@@ -18,7 +18,7 @@ export function unrecordedPairsOf(
   members: readonly PodOwner[],
   needs: readonly Need[],
 ): readonly string[] {
-  const recorded = new Set(needs.flatMap((need) => idsOfAccess(need)))
+  const recorded = new Set(needs.flatMap((need) => idsOfAccess(decisions, need)))
   const stored = decisions.access.lines.filter(
     (line) => line.verb === 'allow' && !line.hasNoRule && canBeWidened(line) && !recorded.has(line.id),
   )

@@ -7,7 +7,8 @@ import { judgeNextMember } from '#policies/assessment/group-rules'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { idOfNeed, idsOfAccess } from '#policies/decisions/ids'
+import { idOfNeed } from '#policies/decisions/ids'
+import { idsOfAccess } from '#policies/decisions/range-lines'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { portRangeOf, waitIdOfRange, waitOf } from '#policies/decisions/waits'
@@ -87,7 +88,7 @@ function hasLostItsLine(view: Assessed, need: Need): boolean {
   if (!decisions.access.namespaces.includes(namespace)) return false
   return (
     view.verdictOf(need).kind === 'allowed' &&
-    idsOfAccess(need).every((id) => linesWithId(decisions, id).length === 0) &&
+    idsOfAccess(decisions, need).every((id) => linesWithId(decisions, id).length === 0) &&
     isUnexplained(view, need) &&
     markedAccessIn(workspace, namespace, [idOfNeed(need)]).some(({ id }) => id === idOfNeed(need))
   )

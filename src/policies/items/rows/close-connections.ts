@@ -11,7 +11,8 @@ import { type AccessAtEnd, accessAtEndsIn, linesOfView, rulesWithoutLine } from 
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
 import { selectorEndOf } from '#policies/assessment/workload-ends'
-import { idOfInternetOffer, idOfNeed, idsOfAccess, idsOfNeed, idsOfRange, needOfId } from '#policies/decisions/ids'
+import { idOfInternetOffer, idOfNeed, idsOfNeed, needOfId } from '#policies/decisions/ids'
+import { idsOfAccess, idsOfRange } from '#policies/decisions/range-lines'
 import { addressesToLeaveOut, closableParts } from '#policies/items/closable-parts'
 import type { ChosenItem, ClosedPart, Item } from '#policies/items/item'
 import { accessOfParts } from '#policies/items/part-access'
@@ -30,7 +31,7 @@ export function closeConnections(view: Assessed, item: ChosenItem, isDenial: boo
   const { namespace, workspace } = view
   const lines = linesOfView(view)
   const idsOf = (need: Need): readonly string[] =>
-    widening === undefined ? [...idsOfNeed(need), idOfInternetOffer(idOfNeed(need))] : idsOfAccess(need)
+    widening === undefined ? [...idsOfNeed(need), idOfInternetOffer(idOfNeed(need))] : idsOfAccess(view.decisions, need)
   const ofWait = lines.flatMap((line) => (line.waitId === id && !isNote(line) ? line.id : []))
   const ids = new Set([id, ...connections.flatMap(idsOf), ...ofWait])
   const closable = closableParts(view, item)
@@ -40,7 +41,7 @@ export function closeConnections(view: Assessed, item: ChosenItem, isDenial: boo
   )
   // The id of a wider rule undoes only that, and the recorded addresses keep their own.
   if (!isDenial && widening !== undefined && needOfId(view, chosenId) === undefined) {
-    const ofRanges = new Set(connections.flatMap(idsOfRange))
+    const ofRanges = new Set(connections.flatMap((need) => idsOfRange(view.decisions, need)))
     const changed = lines.flatMap((line) => {
       if (ofRanges.has(line.id) && !isNote(line)) return deleting(namespace, line.id)
       const wide = ids.has(line.id) && line.lookups === undefined ? accessAtEndsIn(view, line).filter(hasWidePeer) : []

@@ -6,16 +6,15 @@ import { pluralize } from '#base/text'
 import { printDay } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { idOfAccess, idOfNeed } from '#policies/decisions/ids'
-import { idOfLine } from '#policies/decisions/range-lines'
 import { countUse } from '#policies/needs/count-use'
 import type { ClusterNeeds, Need, Widening } from '#policies/needs/need'
 
 export function evidenceOf(
-  { clusterNeeds, decisions }: ClusterAssessment,
+  { clusterNeeds }: ClusterAssessment,
   need: Need,
   widening: Widening | undefined,
 ): string | undefined {
-  if (idOfLine(decisions, need, widening) === idOfNeed(need)) return describeUse([need]).join('; ')
+  if (idOfAccess(need, widening) === idOfNeed(need)) return describeUse([need]).join('; ')
   // The evidence must not depend on which of the range's connections were decided before.
   return describeUse(needsByRange(clusterNeeds).get(idOfAccess(need, widening)) ?? [need])[0]
 }

@@ -10,7 +10,7 @@ import { judgeNextMember } from '#policies/assessment/group-rules'
 import { groupsOfAccess } from '#policies/assessment/groups-of-ends'
 import { accessAtEndsIn, linesOfView } from '#policies/assessment/lines-of-view'
 import { type Assessed, hasDefaultDeny, heldNamespacesOf, viewOf } from '#policies/assessment/namespace-view'
-import { idsOfAccess } from '#policies/decisions/ids'
+import { idsOfAccess } from '#policies/decisions/range-lines'
 import { allNeedsOfGroup } from '#policies/items/group-access'
 import { statedGroupsOf } from '#policies/needs/group-calls'
 import type { Need } from '#policies/needs/need'
@@ -28,7 +28,7 @@ export function rowsForGroupsOfNotes(
   if (groups.length === 0) return []
   const recorded = groups.flatMap((group) => allNeedsOfGroup(assessment, group))
   const needsById = groupBy(
-    recorded.flatMap((need) => idsOfAccess(need).map((id) => ({ id, need }))),
+    recorded.flatMap((need) => idsOfAccess(assessment.decisions, need).map((id) => ({ id, need }))),
     ({ id }) => id,
   )
   // The record decides while it has the line's connections.

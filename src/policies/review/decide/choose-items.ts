@@ -2,7 +2,6 @@
 
 import { groupBy } from '#base/group-by'
 import { badRequest, FlagError, refuseFlag } from '#diagnosis/context/query-error'
-import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { decisionsOf } from '#policies/decisions/decided-needs'
 import { needOfId } from '#policies/decisions/ids'
 import { type AnswerVerb, type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
@@ -16,7 +15,7 @@ import { needTitle } from '#policies/needs/need'
 import type { Pattern } from '#policies/patterns/pattern'
 import { type Decisions, type StoredDecision, titleOfDecision } from '#policies/store/decisions'
 import { asTested, callsMetadataServer, testedId } from './allow-tested'
-import { findAllowedItem, findDecidedItem, findDeniedGroup, type Listing } from './find-item'
+import { findAllowedItem, findDecidedItem, findDenialOfSet, findDeniedGroup, type Listing } from './find-item'
 import { type ChosenLine, idsOfLinesIn } from './line-choices'
 import { isRewrite } from './rewrite-excepts'
 
@@ -163,7 +162,7 @@ function rejectConflicts<Named extends ChosenId>(choices: readonly Named[], keyO
  * `removesRules` is set if the same command removes any.
  */
 function itemToDecide(review: Listing, { verb, id }: ChosenId, removesRules: boolean): ListedItem | undefined {
-  const earlier = earlierDecision(review.assessment, id)
+  const earlier = earlierDecision(review, id)
   const listed = findDecidedItem(review, id)
   // Only as the item of a connection does its removal have to leave all other access as it is.
   if (listed?.situation.kind === 'connection-waiting' && verb === 'deny' && verbsOf(listed).includes(verb))
@@ -225,9 +224,9 @@ function isDone(review: Listing, { verb, id }: ChosenId): boolean {
 }
 
 /** Returns the error for an id that has no item. It names the stored decision that has ended the item, if there is one. */
-export function missingItemError({ assessment }: Listing, verb: AnswerVerb, id: string): Error {
-  const { decisions, judged, namespaces } = assessment
-  const earlier = earlierDecision(assessment, id)
+export function missingItemError(review: Listing, verb: AnswerVerb, id: string): Error {
+  const { decisions, judged, namespaces } = review.assessment
+  const earlier = earlierDecision(review, id)
   if (earlier !== undefined) return conflictError(decisions, { verb, id }, earlier)
   return judged.size < namespaces.size
     ? refuseFlag(`--${verb} ${id}`, 'no reviewed namespace has this item', {
@@ -292,12 +291,10 @@ function rejectUnwritable({ assessment }: Listing, item: ListedItem, id: string)
 }
 
 /** Returns the stored decision for an id, or for another id of the same connection. */
-function earlierDecision(
-  assessment: Pick<ClusterAssessment, 'clusterNeeds' | 'decisions' | 'inventory' | 'unlisted'>,
-  id: string,
-): StoredDecision | undefined {
+function earlierDecision(review: Listing, id: string): StoredDecision | undefined {
+  const { assessment } = review
   const { byId } = assessment.decisions
   if (byId.has(id) || byId.size === 0) return byId.get(id)
   const need = needOfId(assessment, id)
-  return need && decisionsOf(assessment, need)[0]
+  return (need && decisionsOf(assessment, need)[0]) ?? findDenialOfSet(review, id)
 }

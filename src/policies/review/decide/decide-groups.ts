@@ -10,7 +10,7 @@ import { accessAtEndsIn } from '#policies/assessment/lines-of-view'
 import { heldNamespacesOf } from '#policies/assessment/namespace-view'
 import { isStatedEnd } from '#policies/assessment/written-rules'
 import { isDeniedByUser, wasRemoved } from '#policies/decisions/decided-needs'
-import { idsOfAccess } from '#policies/decisions/ids'
+import { idsOfAccess } from '#policies/decisions/range-lines'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { deniedItem } from '#policies/items/codes/connection-denied'
 import {
@@ -134,7 +134,9 @@ function noteGroups(
     !groupsOfLine(line).some((pods) => isAmong([...added, ...ended], pods))
   const forbidden = idsForbiddenToGroup(assessment, needs)
   const ofMembers = new Set(
-    needs.flatMap((need) => idsOfAccess(need).filter((id) => staysWithMember(assessment, id, [need]))),
+    needs.flatMap((need) =>
+      idsOfAccess(assessment.decisions, need).filter((id) => staysWithMember(assessment, id, [need])),
+    ),
   )
   // A call that the new group does not get stays that of the group which it replaces, or of the one at its other end.
   const staysAsItIs = (line: LineFacts): boolean =>
@@ -166,8 +168,13 @@ function noteGroups(
 }
 
 /** Returns the ids of the lines of those needs that a denial or a guarantee forbids to their group. */
-function idsForbiddenToGroup({ whyMemberOnly }: ClusterAssessment, needs: readonly Need[]): ReadonlySet<string> {
-  return new Set(needs.filter((need) => whyMemberOnly(need) === 'forbidden').flatMap((need) => idsOfAccess(need)))
+function idsForbiddenToGroup(
+  { decisions, whyMemberOnly }: ClusterAssessment,
+  needs: readonly Need[],
+): ReadonlySet<string> {
+  return new Set(
+    needs.filter((need) => whyMemberOnly(need) === 'forbidden').flatMap((need) => idsOfAccess(decisions, need)),
+  )
 }
 
 /**

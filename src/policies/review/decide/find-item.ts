@@ -9,7 +9,8 @@ import { rulesWithoutLine } from '#policies/assessment/lines-of-view'
 import { type Assessed, editableDirections, viewOf } from '#policies/assessment/namespace-view'
 import { denialsOf, isDeniedByUser, isOnlyInWiderDenial } from '#policies/decisions/decided-needs'
 import { accessOfSet, isInSet } from '#policies/decisions/denied-sets'
-import { idOfAccess, idOfNeed, idsOfNeed, needOfId } from '#policies/decisions/ids'
+import { idOfNeed, idsOfNeed, needOfId } from '#policies/decisions/ids'
+import { idOfLine } from '#policies/decisions/range-lines'
 import { blocking, removal } from '#policies/items/choices'
 import { baselineItems } from '#policies/items/codes/baseline-offered'
 import { admittedItems } from '#policies/items/codes/connection-admitted'
@@ -27,7 +28,9 @@ import { allowingRules, narrowestOf, partsAdmitting } from '#policies/items/rule
 import { type SetOfItem, setsOfItem } from '#policies/items/sets-of-item'
 import { isUncertainAddress } from '#policies/items/uncertain-addresses'
 import { type ClusterNeeds, homeOf, isGuessed, isPrediction, type Need, ownersOf } from '#policies/needs/need'
+import type { StoredDecision } from '#policies/store/decisions'
 import { itemId } from '#policies/store/item-id'
+import { setDenialsOf } from '#policies/store/spared-lines'
 import { isSet } from '#policies/store/titled-ends'
 
 /** The items of a review, with the assessment that they come from. */
@@ -192,7 +195,8 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
     const found =
       withId(groups, id) ??
       groups.find(({ connectionId }) => connectionId === id) ??
-      (need ? deniedItem(view, alone(need)) : itemOfStoredRange(view, id))
+      (need && !isPrediction(need) ? undefined : itemOfStoredRange(view, id)) ??
+      (need && deniedItem(view, alone(need)))
     const item = found && need && isWideOnlyByHand(view, found) ? deniedItem(view, alone(need)) : found
     const parts = item === undefined ? [] : partsAdmitting(view, item.connections)
     if (item === undefined || parts.length === 0) return undefined
@@ -209,7 +213,7 @@ function isWideOnlyByHand(view: Assessed, { widening, connections }: Item): bool
 
 /** Returns the item whose range has this id in the stored access. */
 function itemOfStoredRange(view: Assessed, id: string): Item | undefined {
-  const needs = allowedNeedsOf(view).filter((need) => idOfAccess(need, need.bundle?.widening) === id)
+  const needs = allowedNeedsOf(view).filter((need) => idOfLine(view.decisions, need, need.bundle?.widening) === id)
   return deniedItems(view, needs)[0]
 }
 
@@ -286,11 +290,14 @@ function findLastingRule({ assessment, closed }: Listing, id: string): ListedIte
   return members[0] && { ...members[0], members }
 }
 
+const blockedNeedsOf = memoize((view: Assessed) => view.needs.filter((need) => isDeniedByUser(view, need)))
+const blockedItemsOf = memoize((view: Assessed) => deniedItems(view, blockedNeedsOf(view)))
+
 /** Returns the item that an id had before the user denied it. The denial of a part does not count, as after its set has grown. */
 export function findDeniedGroup(listing: Listing, id: string): ListedItem | undefined {
   return findInViews(listing, (view) => {
-    const denied = view.needs.filter((need) => isDeniedByUser(view, need))
-    const item = withId(deniedItems(view, denied), id)
+    const denied = blockedNeedsOf(view)
+    const item = withId(blockedItemsOf(view), id)
     const isUndecided = ({ denial, need }: SetOfItem): boolean => {
       const stored = need === undefined ? [] : denialsOf(view, need).filter(isSet)
       const access = accessOfSet(view, denial)
@@ -300,4 +307,12 @@ export function findDeniedGroup(listing: Listing, id: string): ListedItem | unde
     }
     return item !== undefined && setsOfItem(view, item).some(isUndecided) ? undefined : item
   })
+}
+
+/** The line of a denied set has the id of its words, and not that of its item. */
+export function findDenialOfSet(listing: Listing, id: string): StoredDecision | undefined {
+  const { assessment } = listing
+  const item = setDenialsOf(assessment.decisions).length === 0 ? undefined : findDeniedGroup(listing, id)
+  const sets = item === undefined ? [] : setsOfItem(assessment, item)
+  return sets.flatMap(({ denial }) => assessment.decisions.byId.get(denial.id) ?? [])[0]
 }

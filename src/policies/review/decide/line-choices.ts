@@ -8,17 +8,16 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { setOfLine } from '#policies/decisions/denied-sets'
-import { idsOfAccess, needOfId } from '#policies/decisions/ids'
+import { needOfId } from '#policies/decisions/ids'
+import { idOfSetOfLine, idsOfAccess } from '#policies/decisions/range-lines'
 import { linesOfWait, linesWithId } from '#policies/decisions/stored-ends'
 import { presentTimeOf, waitOf } from '#policies/decisions/waits'
 import { waitingItems } from '#policies/items/codes/connection-waiting'
 import type { ClosingText } from '#policies/items/rows/close-text'
 import { deletedEverywhere } from '#policies/items/rows/close-text'
 import { linesOfDeniedSet, lineWithDenial } from '#policies/items/rows/denial-lines'
-import { titleOfDecision, type Wait } from '#policies/store/decisions'
-import { itemId } from '#policies/store/item-id'
+import type { Wait } from '#policies/store/decisions'
 import { parseConnection } from '#policies/store/parse-subject'
-import { parseTitledEnd } from '#policies/store/titled-ends'
 import type { PlacedDecision } from './write-denials'
 
 export type ChosenLine = { readonly id: string; readonly isDenial: boolean; readonly reason: string | undefined }
@@ -37,7 +36,7 @@ export function idsOfLinesIn(
     return lines.length > 0 && lines.every((line) => (line.verb === 'allow' || endsWait) && isOfConnection(line))
   })
   if (stored.length === 0) return []
-  const recorded = new Set([...clusterNeeds.all.values()].flatMap((need) => idsOfAccess(need)))
+  const recorded = new Set([...clusterNeeds.all.values()].flatMap((need) => idsOfAccess(assessment.decisions, need)))
   const isOfSet = (id: string): boolean => linesWithId(decisions, id).some((line) => setOfLine(line) !== undefined)
   // No item has a connection that a wider denial has closed.
   const isClosed = (id: string): boolean => {
@@ -78,7 +77,7 @@ export function waitsOfLineChoice(assessment: ClusterAssessment, choice: ChosenL
   const ended = endedWaits(assessment, choice)
   const inside = new Set(waitsInside(assessment, choice).map(({ id }) => id))
   const recorded = [...(inside.size === 0 ? [] : assessment.clusterNeeds.all.values())]
-    .filter((need) => idsOfAccess(need).some((id) => inside.has(id)))
+    .filter((need) => idsOfAccess(assessment.decisions, need).some((id) => inside.has(id)))
     .flatMap((need) => waitOf(assessment, need) ?? [])
   return [...assessment.decisions.waits.filter(({ id }) => ended.has(id)), ...recorded]
 }
@@ -114,9 +113,11 @@ function denialOfLines(view: Assessed, id: string, reason: string | undefined): 
   return ofSet.length > 0 ? ofSet : lineWithDenial(view, allowed, { ...facts, id: own })
 }
 
-/** A block of addresses passes its id on when it grows. Its denial needs another, or allowing the grown block would delete it. */
+/** Releases up to 0.14.0 gave a block of addresses that had grown the id of the former one, so its denial must not have that. */
 function idOfDenial(id: string, lines: readonly AccessLine[]): string {
-  const [set] = lines.flatMap((line) => setOfLine(line) ?? [])
-  const isBlock = set !== undefined && [set.source, set.target].some((end) => parseTitledEnd(end)?.kind === 'range')
-  return isBlock ? itemId('denied', '', titleOfDecision({ subject: set })) : id
+  const [ofSet = id] = lines.flatMap((line) => {
+    const set = setOfLine(line)
+    return set === undefined ? [] : idOfSetOfLine(set, line)
+  })
+  return ofSet
 }

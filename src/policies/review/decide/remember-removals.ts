@@ -4,7 +4,8 @@ import { printDay } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isHeld } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
-import { idOfNeed, idsOfAccess } from '#policies/decisions/ids'
+import { idOfNeed } from '#policies/decisions/ids'
+import { idsOfAccess } from '#policies/decisions/range-lines'
 import { presentTimeOf } from '#policies/decisions/waits'
 import { isPrediction, namespacesOf, needTitle } from '#policies/needs/need'
 import type { DecisionLine } from '#policies/reconcile/edit-workspace'
@@ -34,7 +35,10 @@ export function rememberRemovals(
       given.verdictOf(old).kind !== 'allowed'
     )
       return []
-    const ids = [...idsOfAccess(old), ...allowedLinesOfNeed(given, old).flatMap(({ id, waitId }) => [id, waitId])]
+    const ids = [
+      ...idsOfAccess(given.decisions, old),
+      ...allowedLinesOfNeed(given, old).flatMap(({ id, waitId }) => [id, waitId]),
+    ]
     const cause = remove.find((word) => ids.includes(word))
     if (cause === undefined) return []
     const line = printRemoval({ id: idOfNeed(need), title: needTitle(need) }, today, reasons.get(cause))
