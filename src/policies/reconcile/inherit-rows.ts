@@ -1,11 +1,12 @@
 /** A directory repeats the stated lines of the files above it, so that it can be compiled alone. */
 
 import { undefinedOnError } from '#base/failure'
-import { accessIn, directions } from '#policies/access/access'
+import { type Access, accessIn, directions } from '#policies/access/access'
+import { allowedBy } from '#policies/access/access-line'
 import { beyond } from '#policies/access/beyond'
 import { directoryOf } from '#policies/files/policy-manifest'
 import { expandRow, type StoredRow } from '#policies/store/access-file'
-import { withRowFields } from '#policies/store/change-rows'
+import { changeRows, withRowFields } from '#policies/store/change-rows'
 import {
   inheritedFilesOf,
   ownFilesOf,
@@ -13,6 +14,7 @@ import {
   type StoredFile,
   sharedFilesOf,
 } from '#policies/store/decision-store'
+import type { Wait } from '#policies/store/decisions'
 import { withDefinedRows } from '#policies/store/define-workloads'
 import { wordOfEnd } from '#policies/store/lines/end-word'
 import { ownerOfStated, type RowPart, rowsOfParts } from '#policies/store/lines/further-rows'
@@ -36,7 +38,7 @@ export function withInheritedRows(workspace: Workspace, file: StoredFile): Store
   if (inherited.length === 0) return file
   const context = { ...own.context, workloads: workloadsOfStore(storeOf(workspace)) }
   // An overlay cannot change a line that other clusters inherit too, so its own denial wins.
-  const denied = own.decisiveLines.filter(({ verb }) => verb === 'deny').flatMap(accessIn)
+  const denied = deniedIn(file)
   const isNeeded = (permit: Permit): boolean => {
     const handwritten = handwrittenRulesOf(workspace, namespaceOfPermit(permit) ?? '')
     return handwritten !== undefined && beyond(beyond([permit], handwritten), denied).length > 0
@@ -45,14 +47,41 @@ export function withInheritedRows(workspace: Workspace, file: StoredFile): Store
   return withDefinedRows(file, rows, (namespace, name) => context.workloads.get(`${namespace}/${name}`) ?? [])
 }
 
+/** Returns the file without its copies of the included lines that lie inside its own denials. */
+export function withoutBlockedCopies(workspace: Workspace, file: StoredFile): StoredFile {
+  if (inheritedFilesOf(storeOf(workspace)).length === 0) return file
+  const denied = deniedIn(file)
+  const isBlocked = (id: string): boolean =>
+    beyond(allowedBy(parseAccessOf(file).lines.filter((line) => line.id === id)), denied).length === 0
+  return changeRows(file, ({ id }, { fields }) =>
+    fields.get('by') === 'inherited' && isIncludedPattern(workspace, id) && isBlocked(id) ? 'delete' : undefined,
+  )
+}
+
+function deniedIn(file: StoredFile): readonly Access[] {
+  return parseAccessOf(file)
+    .decisiveLines.filter(({ verb }) => verb === 'deny')
+    .flatMap(accessIn)
+}
+
+function isIncludedPattern(workspace: Workspace, id: string): boolean {
+  return inheritedFilesOf(storeOf(workspace)).some((file) => parseAccessOf(file).patterns.some((one) => one.id === id))
+}
+
+/** True for a wait that is a line of an included access file. Its rules are those of the line's copy. */
+export function isIncludedWait(workspace: Workspace, { place }: Wait): boolean {
+  return inheritedFilesOf(storeOf(workspace)).some(
+    (file) => file.isIncluded && parseAccessOf(file).rows.some((row) => row.place === place),
+  )
+}
+
 /** True for an included line of which the cluster has blocked a connection for itself. */
 export function isBlockedByOwnLine(workspace: Workspace, stated: StatedPattern): boolean {
   const store = storeOf(workspace)
-  if (!inheritedFilesOf(store).some((file) => parseAccessOf(file).patterns.some(({ id }) => id === stated.id)))
-    return false
+  if (!isIncludedPattern(workspace, stated.id)) return false
   return ownFilesOf(store).some((file) => {
     const own = parseAccessOf(file)
-    const denied = own.decisiveLines.filter(({ verb }) => verb === 'deny').flatMap(accessIn)
+    const denied = deniedIn(file)
     if (denied.length === 0) return false
     const context = { ...own.context, workloads: workloadsOfStore(store) }
     const lines = undefinedOnError(() => expandRow(context, inheritedRowOf(stated, undefined), '').lines) ?? []

@@ -18,7 +18,7 @@ import { namespaceOfPermit, permitsInFile } from '#policies/store/permits'
 import { namespacesInSubject } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { hasStoredLines, storeOf, withStoredFiles } from '#policies/store/workspace'
-import { handwrittenRulesOf, withInheritedRows } from './inherit-rows'
+import { handwrittenRulesOf, withInheritedRows, withoutBlockedCopies } from './inherit-rows'
 import { regroupRows } from './regroup-rows'
 import { compiledNamespaceOf } from './target-of-files'
 
@@ -26,7 +26,7 @@ import { compiledNamespaceOf } from './target-of-files'
 export function settleLines(workspace: Workspace, namespaces: readonly string[], today: string): Workspace {
   const compiled = namespaces.flatMap((namespace) => compiledNamespaceOf(workspace, namespace) ?? [])
   const files = [...groupBy(compiled, ({ file }) => file).keys()].map((file) => {
-    const answered = changeRows(file, settlingOf(workspace, file, today))
+    const answered = withoutBlockedCopies(workspace, changeRows(file, settlingOf(workspace, file, today)))
     return withInheritedRows(workspace, regroupRows(workspace, knownDecisions(workspace), answered))
   })
   return withStoredFiles(workspace, files)

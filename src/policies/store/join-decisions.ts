@@ -43,7 +43,10 @@ export function decisionsOfWorkspace(workspace: Workspace): WorkspaceDecisions {
     !decisive.some((line) => line.verb === 'wait' && (line.waitId ?? line.id) === id)
   const ofWaits = waits.some(lacksLine) ? ofComments().filter(({ verb }) => verb === 'wait') : []
   const answered = answering(decisive, waits)
-  const allLines = once(() => [...linesOfFiles([...inherited, ...own], 'lines').map(answered), ...ofComments()])
+  const allLines = once(() => [
+    ...[...linesOfFiles([...inherited, ...own], 'lines'), ...sharedWaits].map(answered),
+    ...ofComments(),
+  ])
   return {
     ...decisions,
     waits,

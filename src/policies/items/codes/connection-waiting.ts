@@ -23,10 +23,17 @@ import {
   waitIdOfRange,
   waitOf,
 } from '#policies/decisions/waits'
-import { callsOfTwins, partsOfTeam, partsToBlock, storedPartsToBlock } from '#policies/items/waiting-parts'
+import {
+  callsOfTwins,
+  partsOfTeam,
+  partsToBlock,
+  staysOpenByHand,
+  storedPartsToBlock,
+} from '#policies/items/waiting-parts'
 import { theInternet } from '#policies/needs/address-ranges'
 import { isGone } from '#policies/needs/lifetime'
 import { isGuessed, isRecorded, type Need, needTitle, outerSideOf, ownersOf, type Widening } from '#policies/needs/need'
+import { isIncludedWait } from '#policies/reconcile/inherit-rows'
 import { dayMicros } from '#policies/record/traffic'
 import type { Decisions, Wait } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
@@ -154,9 +161,12 @@ function waitingItem(
   const widening = wideningOfWait(connections[0], linesOfWait(view.decisions, first.id))
   const { parts, isEnough } =
     connections.length === 0 ? storedPartsToBlock(view, first.id) : partsToBlock(view, { connections, widening })
-  const denial = isEnough
-    ? { ...blocking(lines.length, false), risks: risksOfDenial(view, connections) }
-    : choice('deny', { kind: 'mark-unwanted' })
+  // A cluster can block an included line for itself. Only that line can allow the connection for good.
+  const isIncluded = lines.every((line) => isIncludedWait(view.workspace, line))
+  const denial =
+    isEnough || (isIncluded && !staysOpenByHand(view, connections, []))
+      ? { ...blocking(lines.length, false), risks: risksOfDenial(view, connections) }
+      : choice('deny', { kind: 'mark-unwanted' })
   const [need, ...others] = connections
   const original = need && deniedItem(view, { ...alone(need), ...(widening && { widening }), needs: [need, ...others] })
   const isPinned =
@@ -191,7 +201,7 @@ function waitingItem(
       ...(original?.facts.filter(({ kind }) => factsForOwner.has(kind)) ?? []),
       ...(twins.length === 0 ? [] : [{ kind: 'needs-own-label', connections: twins } as const]),
     ],
-    choices: [denial, { ...acceptance, risks }],
+    choices: isIncluded ? [denial] : [denial, { ...acceptance, risks }],
     connections,
     parts: ofTeam ?? parts,
     widening,

@@ -200,7 +200,9 @@ function isSameSet(first: DecidedConnection | undefined, second: DecidedConnecti
 function denialsOfConnections(view: Assessed, item: ChosenItem): readonly AccessLine[] {
   const facts = factsOfDenial(view, item)
   if (item.connections.length === 0) {
-    const waiting = linesOfView(view).filter(({ verb, id, waitId = id }) => verb === 'wait' && waitId === item.id)
+    const own = linesOfView(view).filter(({ verb, id, waitId = id }) => verb === 'wait' && waitId === item.id)
+    // The wait of an included file is in no file of the namespace.
+    const waiting = own.length > 0 ? own : linesOfWait(view.decisions, item.id)
     return lineWithDenial(view, waiting, { ...facts, id: item.id })
   }
   // The failed public clients have no single address.

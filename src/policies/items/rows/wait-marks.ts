@@ -11,6 +11,7 @@ import { linesOfWait } from '#policies/decisions/stored-ends'
 import { waitOf } from '#policies/decisions/waits'
 import { teamsOf } from '#policies/items/teams'
 import type { Need } from '#policies/needs/need'
+import { isIncludedWait } from '#policies/reconcile/inherit-rows'
 import { type ChoiceText, redeciding } from '#policies/source/choice-text'
 import type { Wait } from '#policies/store/decisions'
 import { hasSharedLabels, notesOfNeed } from './denial-lines'
@@ -30,7 +31,7 @@ export function waitMarksOf(view: Assessed, lines: readonly LineFacts[]): WaitMa
   const notes: AccessLine[] = []
   for (const need of view.needs) {
     const wait = waitOf(view, need)
-    if (wait === undefined || isInWaitingRange(view, wait, need)) continue
+    if (wait === undefined || isIncludedWait(view.workspace, wait) || isInWaitingRange(view, wait, need)) continue
     const linesOf = (ids: readonly string[]): readonly LineFacts[] =>
       ids.flatMap((id) => byId.get(id) ?? []).filter(({ verb }) => verb !== 'deny')
     const own = linesOf([...idsOfNeed(need), idOfInternetOffer(idOfNeed(need))])

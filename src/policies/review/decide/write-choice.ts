@@ -9,11 +9,13 @@ import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cl
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
 import { followedText } from '#policies/items/rows/followed-text'
+import { withoutBlockedCopies } from '#policies/reconcile/inherit-rows'
 import { refusalOfOverwrite, refusalOfWrite } from '#policies/reconcile/refuse-edits'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { linesSettingOf } from '#policies/review/writer-setting'
 import { type AddedRow, type ChoiceText, joinTexts } from '#policies/source/choice-text'
 import { typeChoice } from '#policies/source/type-choice'
+import { filesOfNamespaces } from '#policies/source/type-row'
 import { writeEdit } from '#policies/source/write-edit'
 import type { AccessFile, StoredRow } from '#policies/store/access-file'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
@@ -37,7 +39,14 @@ export function writeChoice(
   if (views.length === 0) return assessment.workspace
   const followed = joinTexts(views.map((view) => followedText(view, true)))
   const headed = withHeadLines(given, views, closes)
-  const typed = typeChoice(typeChoice(headed, followed), choice)
+  const chosen = typeChoice(typeChoice(headed, followed), choice)
+  const typed = withStoredFiles(
+    chosen,
+    filesOfNamespaces(
+      chosen,
+      views.map(({ namespace }) => namespace),
+    ).map((file) => withoutBlockedCopies(chosen, file)),
+  )
   const rows = changedRowsOf(headed, typed)
   const namespaces = [...new Set([...views.map(({ namespace }) => namespace), ...rows.namespaces])]
   const named = {
