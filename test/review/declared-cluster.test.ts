@@ -312,23 +312,68 @@ describe('an included file', () => {
     expect(opensDatabase(repository)).toEqual([false, false])
   })
 
-  test('has a wait that fails the review once it is overdue, until its line is answered', async () => {
-    const { policy, path, write } = clusterCase('plain')
-    for (const name of ['apps', 'policies']) rmSync(path(name), { recursive: true })
-    const objects = '--from samples/review/cluster.yaml'
-    const review = `review ./policies -n shop --flows samples/review/flows.jsonl ${objects}`
+  test('loses the rules of a line that a typed denial of the cluster contains', async () => {
+    const repository = await including('allow shop/web -> shop/db:5432')
+    const { policy, read, write } = repository
+    await policy('compile ./policies')
+    const access = 'policies/shop/portolan-access.txt'
+    write(access, `${read(access)}deny shop/web -> shop/db:5432\n`)
+    const { code, text } = await policy('compile ./policies')
+    expect(code, text).toBe(0)
+    expect(opensDatabase(repository)).toEqual([false, false])
+  })
+
+  const objects = '--from samples/review/cluster.yaml'
+  const review = `review ./policies -n shop --flows samples/review/flows.jsonl ${objects}`
+
+  /** Closes the sample's namespace, and gives a call an overdue wait in place of its own line. */
+  async function waitingFor(call: string): Promise<ClusterCase> {
+    const repository = clusterCase()
+    const { policy, read, write } = repository
     await policy(`${review} --deny 548c4bc7 --deny febf6d34 --allow usual`)
-    const line = 'shop/backup -> shop/api:8080 | date=2026-11-01 owner=shop'
-    write('shared/portolan-access.txt', `format 3\nwait ${line}\n`)
+    const access = 'policies/portolan-access.txt'
+    write(access, read(access).replace(new RegExp(`^allow ${call}.*`, 'm'), ''))
+    write('shared/portolan-access.txt', `format 3\nwait ${call} | date=2026-11-01 owner=shop\n`)
     await policy('init ./policies --include ./shared')
     await policy(`compile ./policies ${objects}`)
-    expect(await policy(review)).toMatchObject({
-      code: 1,
-      text: expect.stringContaining('change wait to allow in shared/portolan-access.txt:2'),
-    })
-    write('shared/portolan-access.txt', `format 3\nallow ${line}\n`)
-    expect(await policy(review)).toMatchObject({ code: 0 })
+    return repository
+  }
+
+  test.each([
+    { call: 'shop/backup -> shop/db:5432', words: review, status: 0 },
+    { call: 'shop/backup -> shop/api:8080', words: review, status: 0 },
+    { call: 'shop/backup -> shop/api:8080', words: `review ./policies -n shop ${objects}`, status: 3 },
+  ])('has a wait for $call that --deny blocks for one cluster: $words', async ({ call, words, status }) => {
+    const { policy, read } = await waitingFor(call)
+    const shared = read('shared/portolan-access.txt')
+    const listed = await policy(review)
+    const [, id] = /--deny (\w{8}) Block/.exec(listed.text) ?? []
+    expect(id, listed.text).toBeDefined()
+    expect(listed.text).not.toContain(`--allow ${id}`)
+    expect(await policy(`${words} --allow ${id}`)).toMatchObject({ code: 2 })
+    const { code, text } = await policy(`${words} --deny ${id}`)
+    expect(code, text).toBe(status)
+    const lines = read('policies/portolan-access.txt').split('\n')
+    expect(lines.filter((line) => line.includes(call))).toEqual([expect.stringMatching(/^deny /)])
+    expect(read('shared/portolan-access.txt')).toBe(shared)
+    expect(await policy(`compile --check ./policies ${objects}`)).toMatchObject({ code: 0 })
+    expect(await policy(`eval ${call.replace(' ->', '')} ${objects} --from ./policies`)).toMatchObject({ code: 1 })
   })
+
+  test.each(['shop/backup -> shop/db:5432', 'shop/backup -> shop/api:8080'])(
+    'has a wait for %s that fails the review once it is overdue, until its line is answered',
+    async (call) => {
+      const { policy, write } = await waitingFor(call)
+      // Another decision must not copy the wait into the cluster's files, where it would outlast its answer.
+      await policy(`${review} --allow febf6d34`)
+      expect(await policy(review)).toMatchObject({
+        code: 1,
+        text: expect.stringContaining('change wait to allow in shared/portolan-access.txt:2'),
+      })
+      write('shared/portolan-access.txt', `format 3\nallow ${call} | date=2026-11-01 owner=shop\n`)
+      expect(await policy(review)).toMatchObject({ code: 0 })
+    },
+  )
 })
 
 test('a cluster whose manifests are its root Application passes the review with the printed steps', async () => {
@@ -345,6 +390,14 @@ test('a cluster whose manifests are its root Application passes the review with 
   const [, id] = /--allow (\w{8}) Go on/.exec(text) ?? []
   await policy(`review ./policies/prod -A --base ./../base --allow ${id} --reason first`)
   expect(await policy('review ./ --base ./../base')).toMatchObject({ code: 0 })
+})
+
+test('a cluster whose Flux Kustomization deploys a generated artifact has the workloads of that artifact', async () => {
+  const { policy } = clusterCase('flux-artifact')
+  await policy('init ./policies/prod --manifests ./clusters/prod')
+  const { code, text } = await policy('compile ./policies/prod --close pay')
+  expect(code, text).toBe(0)
+  expect(await policy('allow shop/web pay/db:5432 ./policies/prod')).toMatchObject({ code: 0 })
 })
 
 describe('without a marker', () => {

@@ -23,7 +23,10 @@ export async function pairTrees(base: string, head: string): Promise<TreePair> {
   for (const path of [base, head]) await rejectUnreachable(path)
   if (!isDirectory(base))
     throw badArgument(
-      `--base ${base} is not a directory; check the base out with git worktree add, or render it into a directory`,
+      [
+        `--base ${base} is not a directory. Check the base out, and then use --base ../base:`,
+        '  git worktree add --detach ../base REVISION',
+      ].join('\n'),
     )
   const baseRoot = await findRoot(base)
   const headRoot = await findRoot(head)

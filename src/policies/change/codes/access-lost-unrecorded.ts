@@ -88,7 +88,7 @@ function missingRecordItemsIn(
     kind: 'unseen',
     meaning,
     extent: [...names, ...[...change.policies.values()].map(effectOf)],
-    title: `the record cannot show whether ${joinWithLimit(lacking, 5)} needs the access that is lost`,
+    title: `the record cannot show whether ${joinWithLimit(lacking, 5)} ${lacking.length === 1 ? 'needs' : 'need'} the access that is lost`,
     situation: {
       kind: 'access-lost-unrecorded',
       hasFlows,

@@ -78,7 +78,7 @@ function folderOfDeployers(repository: GroupedRepository, lineage: readonly Piec
   // The manifests can name only the file of a root Application, beside which nothing is deployed.
   const foreign = entryPoints.filter(({ isSelected, isDeclared }) => isDeclared && !isSelected).flatMap(slotsIn)
   return lineage
-    .filter(({ by, objects }) => by !== undefined && objects.some((object) => deployedPathsOf(object).length > 0))
+    .filter(({ by, objects }) => by !== undefined && deployedPathsOf(objects).length > 0)
     .flatMap(({ slots: [top] }) => (top === undefined || top.kind === 'chart' ? [] : top.directory))
     .find((folder) => !foreign.some((slot) => slot.directory === folder))
 }

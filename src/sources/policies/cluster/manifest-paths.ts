@@ -36,7 +36,7 @@ export function manifestSourceAt(path: string, root: string, options: ReadOption
   return async (progress) => {
     if (relative(root, path) !== '' && hasBaseWithoutGit(path)) return readInRepository()
     const read = await objectSourceAt(path, options)(progress)
-    const deploysOthers = isFile(path) && !isRenderRoot(path) && read.value.flatMap(deployedPathsOf).length > 0
+    const deploysOthers = isFile(path) && !isRenderRoot(path) && deployedPathsOf(read.value).length > 0
     return deploysOthers ? readInRepository() : read
   }
 }
