@@ -1,6 +1,6 @@
 /** A large kustomization that only lists others is rendered child by child, with the result of one run of Kustomize. */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { readdirSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { loadAll } from 'js-yaml'
 import { expect, test } from 'vitest'
@@ -101,11 +101,36 @@ describeLab('a large kustomization', () => {
 
   test('renders only the child that has changed', async () => {
     const root = largeTree()
+    for (const child of ['a', 'b', 'c', 'd']) {
+      const file = join(root, `apps/${child}/kustomization.yaml`)
+      writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), namespace: child }))
+    }
     await renderedIn(root)
     const before = cachedRenders()
     writeFileSync(join(root, 'apps/c/app-7.yaml'), service('app-7-changed', 'c'))
     await renderedIn(root)
     expect([before > 4, cachedRenders() - before]).toEqual([true, 1])
+  })
+
+  test('runs Kustomize only for the plain lists whose objects it changes', async () => {
+    const annotated = (annotations: string): string =>
+      `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: notes, annotations: ${annotations}}`
+    const root = largeTree({
+      'apps/a/app-1.yaml': annotated('{port: 8080}'),
+      'apps/b/app-1.yaml': annotated("{config.kubernetes.io/local-config: 'true'}").replace('notes', 'local'),
+      'apps/c/app-1.yaml': `{"apiVersion": "v1", "kind": "List", "items": [${service('listed', 'c')}]}`,
+    })
+    await renderedIn(writeTree({ 'kustomization.yaml': 'resources: [a.yaml]', 'a.yaml': service('first', 'a') }))
+    const before = cachedRenders()
+    const whole = execFileSync('kubectl', ['kustomize', root], { encoding: 'utf8' })
+    expect(sorted(await renderedIn(root))).toEqual(sorted(loadAll(whole)))
+    expect(cachedRenders() - before).toBe(3)
+  })
+
+  test('still fails for an object that one child has twice', async () => {
+    expect(await checkPath(largeTree({ 'apps/d/app-4.yaml': service('app-3', 'd') }))).toEqual({
+      err: expect.stringContaining('already registered id: Service.v1.[noGrp]/app-3.d'),
+    })
   })
 
   test('still fails for an object that two children have', async () => {

@@ -32,7 +32,7 @@ export function listUnread(
   const ofPieces = [...pieces, ...failed.map(({ piece }) => piece)].flatMap((piece) => [
     ...unrendered(repository, piece, scope),
     ...unknownValues(repository, piece),
-    ...piece.objects.flatMap((object) => templateOf(object, scope) ?? []),
+    ...templatesIn(piece).flatMap((object) => templateOf(object, scope) ?? []),
   ])
   const all = [
     ...unreleased.map(({ piece, failure }) => sourceOfFailure(repository, piece, failure)),
@@ -139,13 +139,19 @@ const withoutComments = (text = ''): string => text.replaceAll(/^ *#[^{}\n]*\n/g
  * OpenShift, Kyverno and the Flux Operator have such objects.
  */
 function templateOf(object: RawObject, { namespace }: NamespaceScope): UnreadSource | undefined {
-  const isGenerator = /^(?:Template|ResourceSet|(?:Cluster)?Policy)$/.test(object.kind)
-  if (!isGenerator && !(isNetworkPolicy(object) && isTemplate(object))) return undefined
   const written = namespaceOf(object) ?? namespace
   const text = JSON.stringify(object.value)
   if (!mayHavePolicy(text) || (written !== namespace && !written.includes('{'))) return undefined
-  const policyNames = isGenerator ? [...text.matchAll(/"name":"([^"]+)"/g)].map(([, name = '']) => name) : []
+  const policyNames = isGenerator(object) ? [...text.matchAll(/"name":"([^"]+)"/g)].map(([, name = '']) => name) : []
   return { name: keyOfObject(object), digest: digestOf(text), policyNames }
+}
+
+const templatesIn = memoize(({ objects }: Piece) =>
+  objects.filter((object) => isGenerator(object) || (isNetworkPolicy(object) && isTemplate(object))),
+)
+
+function isGenerator({ kind }: RawObject): boolean {
+  return /^(?:Template|ResourceSet|(?:Cluster)?Policy)$/.test(kind)
 }
 
 /** Returns the hosts from which `--download` would get the parts that the reviewed directory deploys. */

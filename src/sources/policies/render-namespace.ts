@@ -72,7 +72,7 @@ function ownersOf(
   const applied = repository.marks.get(scope.namespace)
   for (const piece of pieces) {
     const own = markOfPiece(piece)
-    if (own === undefined && !holds(repository, piece, scope)) continue
+    if (own === undefined && (applied === undefined || !holds(repository, piece, scope))) continue
     const marks =
       own ?? markedObjectsIn(repository, piece, scope).flatMap((one) => applied?.get(keyOfObject(one)) ?? [])
     for (const mark of [marks].flat())

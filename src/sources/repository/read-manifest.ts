@@ -23,7 +23,7 @@ import { isCheckedKind } from './follow-targets'
 export type ManifestReader = { readonly options: ReadOptions; readonly progress: Progress }
 
 /** `templateGaps` are apart from `gaps`, because a check of each unit by itself only names a template. */
-type Manifest = ParsedText & Pick<Unit, 'templateGaps' | 'encodingProblem'>
+export type Manifest = ParsedText & Pick<Unit, 'templateGaps' | 'encodingProblem'>
 
 /** Go templates, and the placeholders of envsubst and sed scripts. */
 export const placeholder = /\{\{|\$\{|@[A-Z_]+@/

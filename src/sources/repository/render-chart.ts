@@ -19,7 +19,7 @@ import type { RepositoryLayout, SkippedUnit, Unit } from './find-units'
 import { matchesGlob } from './glob'
 import { chartMarker, skipForMissing } from './missing-inputs'
 import { networkValues } from './network-values'
-import type { ManifestReader } from './read-manifest'
+import type { Manifest, ManifestReader } from './read-manifest'
 import type { RemoteInputs } from './remote-inputs'
 import type { ChartAddition, RenderedChart } from './rendered-chart'
 import { isInTemplateDirectory } from './should-build'
@@ -30,7 +30,7 @@ export type Renderer = ManifestReader & {
   readonly remote: RemoteInputs
   readonly apiVersions: readonly string[]
   /** The manifests that were read, by path. Overlays share the files of their bases. */
-  readonly sources: Map<string, Promise<ParsedText>>
+  readonly sources: Map<string, Promise<Manifest>>
   /** The number of remote bases that lead to this repository. */
   readonly depth: number
   /** The release name of a chart in the root directory. */

@@ -6,11 +6,12 @@
 import { groupBy } from '#base/group-by'
 import { recordOf } from '#base/json'
 import type { ParsedText } from '#objects/manifests/parse-text'
-import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import { dirname, relative } from '#system/paths'
 import { mapOnCores } from '../map-on-cores'
 import type { RepositoryLayout } from './find-units'
 import { type LocalContents, pathFrom } from './read-kustomizations'
+import { identityOf, type ListedTree, onlyLists, readListed } from './read-listed'
 import { listAt } from './targets'
 
 type KustomizationSpecs = LocalContents['kustomizations']
@@ -25,8 +26,6 @@ const minFiles = 200
 /** Two generators of one name are duplicates too, although each has got another hash alone. */
 const generatedHash = /-[a-z\d]{10}$/
 
-const listingFields = ['apiVersion', 'kind', 'metadata', 'resources']
-
 /** Kustomize passes these up to the root, so they can change the objects of a sibling. */
 const sharedFields = ['vars', 'configurations', 'crds', 'openapi']
 
@@ -37,7 +36,7 @@ const sharedFields = ['vars', 'configurations', 'crds', 'openapi']
 export async function renderByChildren(
   root: string,
   { kustomizations: specs, resources, removed }: LocalContents,
-  layout: RepositoryLayout,
+  { layout, read }: Omit<ListedTree, 'specs'>,
   render: (specs: KustomizationSpecs) => Promise<ParsedText | undefined>,
 ): Promise<ParsedText | undefined> {
   const isShared = [...specs.values()].some((spec) =>
@@ -50,7 +49,10 @@ export async function renderByChildren(
 
   const renderTogether = (some: readonly ChildOfList[]): Promise<ParsedText | undefined> =>
     render(new Map([...specs, [root, { resources: some.flatMap(({ entries }) => entries) }]]))
-  const results = await mapOnCores(children, async (child) => ({ ...child, text: await renderTogether([child]) }))
+  const results = await mapOnCores(children, async (child) => ({
+    ...child,
+    text: (await readListed(root, child.entries, { specs, layout, read })) ?? (await renderTogether([child])),
+  }))
   const rendered = results.flatMap(({ text, ...child }) => (text === undefined ? [] : { ...child, text }))
   if (rendered.length < children.length) return undefined
 
@@ -66,12 +68,6 @@ export async function renderByChildren(
     findings: texts.flatMap(({ findings }) => findings),
     gaps: texts.flatMap(({ gaps = [] }) => gaps),
   }
-}
-
-function onlyLists(spec: RawRecord | undefined): boolean {
-  return (
-    spec !== undefined && spec.kind !== 'Component' && Object.keys(spec).every((key) => listingFields.includes(key))
-  )
 }
 
 /** The root's own files are one child. A child that only lists further kustomizations stands for those. */
@@ -129,12 +125,6 @@ function linkedChildren(children: readonly RenderedChild[]): readonly RenderedCh
     link([referrer, ...reachable.filter(({ name }) => names.some((former) => name.includes(former)))])
   }
   return children.filter((child) => linked.has(child))
-}
-
-/** Kustomize takes an absent namespace for `default`. */
-function identityOf({ kind, value }: RawObject): Readonly<Record<'kind' | 'namespace' | 'name', string>> {
-  const { namespace, name } = recordOf(value.metadata)
-  return { kind, namespace: String(namespace || 'default'), name: String(name) }
 }
 
 /** The values of the fields in which Kustomize corrects a name, such as `configMapRef.name` and `serviceName`. */

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs'
 import { Failure } from '#base/failure'
 import { printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { escapeControlCharacters } from '#base/text'
 import type { Fault } from '#diagnosis/checks/fault'
@@ -19,7 +20,7 @@ import { inflateChart, valueFilesOf } from './inflate-chart'
 import { chartMarker, type MissingInput, skipForMissing } from './missing-inputs'
 import { printRemote } from './print-remote'
 import { isRemote, type LocalContents, type RemovedEntry } from './read-kustomizations'
-import { readManifest } from './read-manifest'
+import { type Manifest, readManifest } from './read-manifest'
 import { type Renderer, withoutNotes } from './render-chart'
 import { renderByChildren } from './render-children'
 import { shouldBuild } from './should-build'
@@ -103,7 +104,7 @@ async function renderInParts(
     return 'reason' in part ? undefined : part
   }
   let result =
-    (await renderByChildren(file, contents, layout, renderPart)) ??
+    (await renderByChildren(file, contents, { layout, read: (path) => readSource(path, renderer) }, renderPart)) ??
     (await renderCopy(file, contents.kustomizations, layout, objectsFor))
   if ('reason' in result && !result.isRefused && missing.length + plugins.length > 0) {
     const known = supplied.flatMap(([, { text }]) => text.value.map(({ value }) => value))
@@ -282,14 +283,15 @@ async function withSources(
 ): Promise<ParsedText> {
   const sources = [...inflated]
   const { sourcesOf, boundary } = renderer.layout
-  for (const path of new Set(roots.flatMap(sourcesOf).filter(boundary.contains))) {
-    const source = renderer.sources.get(path) ?? readManifest(path, renderer)
-    renderer.sources.set(path, source)
-    sources.push(...(await source).value)
-  }
+  for (const path of new Set(roots.flatMap(sourcesOf).filter(boundary.contains)))
+    sources.push(...(await readSource(path, renderer)).value)
   const byName = groupBy(sources, (one) => `${one.kind} ${objectName(one)}`)
   const value = text.value.map((object) => ({ ...object, origin: (sourceOf(object, byName) ?? object).origin }))
   return { ...text, value }
+}
+
+function readSource(path: string, renderer: Renderer): Promise<Manifest> {
+  return getOrAdd(renderer.sources, path, () => readManifest(path, renderer))
 }
 
 const objectName = ({ value }: RawObject): string => String(valueAtPath(value, 'metadata', 'name'))
