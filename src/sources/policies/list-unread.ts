@@ -81,7 +81,10 @@ function regularPiecesOf({ entryPoints }: GroupedRepository): readonly Piece[] {
 
 /** The cluster-wide policies with a variable. Their pieces need not have any object of a namespace. */
 export function listUnreadClusterWide(taken: readonly EntryPoint[], scope: NamespaceScope): readonly UnreadSource[] {
-  return taken.flatMap(clusterWidePoliciesOf).flatMap((policy) => templateOf(policy, scope) ?? [])
+  return taken
+    .flatMap(clusterWidePoliciesOf)
+    .filter(isTemplate)
+    .flatMap((policy) => templateOf(policy, scope) ?? [])
 }
 
 export function sourceOfFailure(
