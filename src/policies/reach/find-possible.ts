@@ -33,7 +33,7 @@ import { waypointsIn, wirePortsBetween, withTunnelPorts } from './mesh-access'
 import { membersUnderAnyName, sitesWithAddresses, unresolvedMembers } from './other-names'
 import type { Requirements } from './pod-requirements'
 import type { Member, Population } from './population'
-import { portsOfQuestion, type ReachQuestion } from './question'
+import { podsInPlaceOf, portsOfQuestion, type ReachQuestion } from './question'
 import type { Way } from './ways'
 
 /** `way` is set if only a node's translation lets it through. */
@@ -120,6 +120,16 @@ export function judgePair(
   client: Member,
   server: Member,
 ): Possibility {
+  if (!question.keepsWorkloads) return judgeMembers(population, question, client, server)
+  const servers = podsInPlaceOf(population, question.pattern.server, server)
+  const results = podsInPlaceOf(population, question.pattern.client, client).flatMap((from) =>
+    servers.map((to) => judgeMembers(population, question, from, to)),
+  )
+  const firstOf = (kind: Possibility['kind']): Possibility | undefined => results.find((one) => one.kind === kind)
+  return firstOf('allowed') ?? firstOf('unknown') ?? { kind: 'none' }
+}
+
+function judgeMembers(population: Population, question: ReachQuestion, client: Member, server: Member): Possibility {
   const ports = portsOfQuestion(population, question, client, server)
   const { allowed: certain, unknown: possible } = withoutEarlierPorts(question, client, server, ports)
   if (certain.size > 0) return { kind: 'allowed', example: { client, server, ports: certain, way: ports.way } }

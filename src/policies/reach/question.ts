@@ -26,15 +26,10 @@ export type ReachQuestion = {
 /** Returns the ports of the pattern, without its exceptions, that the policies allow or may allow between two endpoints. */
 export function portsOfQuestion(
   population: Population,
-  { pattern, exceptions, keepsWorkloads }: ReachQuestion,
+  { pattern, exceptions }: ReachQuestion,
   client: Member,
   server: Member,
 ): ForwardedPorts {
-  if (
-    keepsWorkloads &&
-    (isRelabeled(population, pattern.client, client) || isRelabeled(population, pattern.server, server))
-  )
-    return { allowed: new Map(), unknown: new Map() }
   const { allowed, unknown, way } = evaluatePair(
     population,
     client,
@@ -49,26 +44,35 @@ export function portsOfQuestion(
 }
 
 /**
- * True for a future pod that has the selector of a workload, and is in an end only by labels that this workload lacks.
- * Such a pod still counts if the end or a policy names it, as `app=api,track=canary` does.
+ * Returns the pods of `end` that a member stands for. A future pod with the selector of a workload, and with labels that this
+ * workload lacks, stands for the pods of that workload. It counts itself if the end or a policy names it, as `app=api,track=canary` does.
  */
-function isRelabeled({ inventory, policyIndex }: Population, end: PatternEnd, { owner, of }: Member): boolean {
-  if (owner !== undefined || end.kind !== 'labels' || Object.keys(end.labels).length === 0) return false
+export function podsInPlaceOf(population: Population, end: PatternEnd, member: Member): readonly Member[] {
+  const { inventory, policyIndex } = population
+  const { owner, of } = member
+  if (owner !== undefined || end.kind !== 'labels') return [member]
   const selecting = (inventory.byLabel.get(of.namespace ?? '') ?? []).flatMap((workload) => {
     const selector = workload.running.size > 0 ? selectionOf(inventory, workload)?.selector : undefined
     return selector !== undefined && matchesSelector(selector, of.labels) ? { workload, selector } : []
   })
-  if (selecting.length === 0) return false
+  if (selecting.length === 0) return [member]
   const included = ownersOfEnd(inventory, end)
   const named = demandsOfPolicies(policyIndex.policies)
     .filter((demand) => matchesAllExpressions(demand, traitsOf(of)))
     .map((demand) => demand.flatMap(({ key }) => (key in of.labels ? key : [])))
-  return selecting.every(({ workload, selector }) => {
-    const lacked = Object.entries(end.labels).flatMap(([key, value]) =>
+  const isRelabeled = selecting.every(({ workload, selector }) => {
+    const isIncluded = included.includes(workload)
+    const lacked = Object.entries(isIncluded ? of.labels : end.labels).flatMap(([key, value]) =>
       labelSetsOf(workload).some((labels) => hasRequiredLabels({ [key]: value }, labels)) ? [] : key,
     )
     const namesPod = (keys: readonly string[]): boolean =>
       Object.keys(selector.matchLabels).every((key) => keys.includes(key)) && lacked.some((key) => keys.includes(key))
-    return !included.includes(workload) && ![Object.keys(end.labels), ...named].some(namesPod)
+    // An empty selector, or one that only leaves pods out, does not say whose pod this is.
+    if (isIncluded && (lacked.length === 0 || Object.keys(selector.matchLabels).length === 0)) return false
+    return ![Object.keys(end.labels), ...named].some(namesPod)
   })
+  if (!isRelabeled) return [member]
+  return selecting
+    .flatMap(({ workload }) => (included.includes(workload) ? population.podsOf(workload) : []))
+    .filter((pod) => includesMember(population, end, pod))
 }
