@@ -61,10 +61,8 @@ test('the response names the decision that is refused', async () => {
 
 test('a refusal gives its advice without the flags of the command line', async () => {
   const { broker } = await start('samples/demo')
-  const id = 'shop/web -> shop/cache:6379'
-  const rounds = [[{ verb: 'allow', id }], [{ verb: 'deny', id }]]
-  const { refusal } = await broker.send(path, { rounds })
-  expect(refusal.message).toMatch(/^the guarantee conflicts with .*; remove that connection first$/)
+  const { refusal } = await broker.send(path, { rounds: [[{ verb: 'allow', id: '0123abcd' }]] })
+  expect(refusal.message).toMatch(/; (?:reload the page|select its namespace)/)
   expect(refusal.message).not.toContain('--')
 })
 

@@ -26,6 +26,7 @@ const announcedBreaks = [
   ...['decisions is gone', 'isRoutine', 'isUsual is gone', 'isBlocked', 'isBaseline', 'internetId'],
   ...['isExpected is gone', 'isOnTrial is gone', 'family-possible', 'isFamily', 'forwardedBy'],
   ...['workload-replaced', 'replace-workload', 'keep-workloads-apart', 'replacements', 'newExceptions'],
+  'new-pod-against-guarantee',
 ]
 
 test.each(announcedBreaks)('the upgrade notes have the break "%s"', (text) => {

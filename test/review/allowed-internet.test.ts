@@ -90,7 +90,7 @@ describe.each([
     expect(admitted.facts[0]).toMatchObject({ kind: 'connection-admitted', pattern: text })
     const { items, err } = await cluster.review('--remove', admitted.id)
     expect({ items, err }).toMatchObject({ err: '', items: [{ code: 'pattern-denied' }] })
-    return { ...cluster, choice: items[0].choices[0] }
+    return { ...cluster, item: items[0], choice: items[0].choices[0] }
   }
 
   test.each(['k8s', 'cilium'])('the suggested rule leaves out the address, under %s', async (engine) => {
@@ -116,13 +116,12 @@ describe.each([
   )
 
   test.each(['shop/* -> internet:443', 'shop/api -> internet:400-500'])(
-    'the rule of %s names the denial, and is not suggested',
+    'the rule of %s would admit it, so it is not offered, and its id is refused',
     async (text) => {
-      expect((await removed(text)).choice).toMatchObject({
-        verb: 'allow',
-        isSuggested: false,
-        risks: [{ kind: 'admits-denied', connections: ['shop/api → 45.9.9.9:443'] }],
-      })
+      const { item, review } = await removed(text)
+      expect(item.choices.map(({ verb }) => verb)).toEqual(['remove'])
+      expect(item.facts).toContainEqual({ kind: 'rule-against-denial', denial: 'shop/api → 45.9.9.9:443' })
+      expect(await review('--allow', item.id)).toMatchObject({ code: 2, err: expect.stringContaining('45.9.9.9') })
     },
   )
 })

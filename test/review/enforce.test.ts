@@ -383,13 +383,13 @@ spec:
     expect(denied.choices.map(({ verb }) => verb)).toEqual(['deny'])
   })
 
-  test('an allowed pattern that it denies is refused with its name', async () => {
-    const { print, write } = denyCluster()
-    write('policies/fence.yaml', fence('payments', 'dev'))
-    expect(await print('-n', 'payments', '--allow', '* -> payments/api:8080')).toMatchObject({
-      code: 2,
-      err: expect.stringContaining('denied by ClusterNetworkPolicy fence, which no namespace can override'),
-    })
+  test('an allowed pattern that it denies is stored, and its item names the policy', async () => {
+    const { review, write } = closedCluster()
+    write('policies/fence.yaml', fence('data', 'shop'))
+    const { code, items } = await review('--allow', 'shop/* -> data/*:9000')
+    const denied = items.find((item) => item.code === 'pattern-denied')
+    expect([code, denied.choices.map(({ verb }) => verb)]).toEqual([1, ['remove']])
+    expect(denied.facts).toContainEqual({ kind: 'deny-rule', policies: ['ClusterNetworkPolicy fence'] })
   })
 })
 

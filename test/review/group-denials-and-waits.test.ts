@@ -60,12 +60,12 @@ describe.each(['shop', 'data'])("a member's call to %s/db that passes through th
     expect(shop.review.items.filter(({ title }) => title.includes(`→ ${server}`))).toEqual([])
   })
 
-  test('is only marked as unwanted if a pattern admits it too', async () => {
+  test('cannot be blocked while a pattern admits it too', async () => {
     const shop = await grouped(['shop/web'], [], '--allow', `shop/* -> ${namespace}/*:*`)
-    const denial = choiceOf(shop, titleOf('shop/web'), 'deny')
-    expect(denial).toMatchObject({ effect: { kind: 'mark-unwanted' } })
-    expect(await shop.decide(...denial.args)).toBeUndefined()
-    expect(clientsOfDb(shop)).toEqual(['shop/api', 'shop/web'])
+    const { id, facts } = shop.review.items.find(({ title }) => title === titleOf('shop/web'))
+    expect(choiceOf(shop, titleOf('shop/web'), 'deny')).toBeUndefined()
+    expect(facts).toContainEqual(expect.objectContaining({ kind: 'admitted-by-line' }))
+    expect(await shop.decide('--deny', id)).toContain('portolan policy remove')
   })
 
   test('gets no rule from the denial of another member, and stays a question', async () => {
@@ -79,23 +79,26 @@ describe.each(['shop', 'data'])("a member's call to %s/db that passes through th
 
 test.each([
   ['is undecided too', [7], 'block-connections', ['shop/api']],
-  ['is allowed', everyDay, 'mark-unwanted', ['shop/api', 'shop/twin', 'shop/web']],
-])('the denial does what it says if the call of a member with the same labels %s', async (_, days, kind, clients) => {
-  const shop = await reviewed({
-    workloads: [...members, { ...member('twin', 7), selector: { app: 'web' } }, db],
-    calls: [
-      ...callsOfOffice,
-      call('shop/api', 'shop/db', 5432),
-      { ...call('shop/web', 'shop/db', 5432), days: [7] },
-      { ...call('shop/twin', 'shop/db', 5432), days },
-    ],
-  })
-  expect(await shop.decide('--group', group, '--allow', 'usual')).toBeUndefined()
-  const denial = choiceOf(shop, 'shop/web → shop/db:5432', 'deny')
-  expect(denial).toMatchObject({ effect: { kind } })
-  expect(await shop.decide(...denial.args)).toBeUndefined()
-  expect(clientsOfDb(shop)).toEqual(clients)
-})
+  ['is allowed', everyDay, undefined, ['shop/api', 'shop/twin', 'shop/web']],
+])(
+  'a denial is listed only if it works, when the call of a member with the same labels %s',
+  async (_, days, kind, clients) => {
+    const shop = await reviewed({
+      workloads: [...members, { ...member('twin', 7), selector: { app: 'web' } }, db],
+      calls: [
+        ...callsOfOffice,
+        call('shop/api', 'shop/db', 5432),
+        { ...call('shop/web', 'shop/db', 5432), days: [7] },
+        { ...call('shop/twin', 'shop/db', 5432), days },
+      ],
+    })
+    expect(await shop.decide('--group', group, '--allow', 'usual')).toBeUndefined()
+    const { id } = shop.review.items.find(({ title }) => title === 'shop/web → shop/db:5432')
+    expect(choiceOf(shop, 'shop/web → shop/db:5432', 'deny')?.effect.kind).toBe(kind)
+    expect((await shop.decide('--deny', id)) === undefined).toBe(kind !== undefined)
+    expect(clientsOfDb(shop)).toEqual(clients)
+  },
+)
 
 describe.each([
   ['one port', [5432]],

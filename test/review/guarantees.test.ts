@@ -31,7 +31,7 @@ test('a usual connection against it stays an item, which only an exception allow
   const exception = 'dev/tool -> payments/api:8080'
   expect(await cluster.review('--allow', items[0].id)).toMatchObject({
     code: 2,
-    err: expect.stringContaining(`'${exception}'`),
+    err: expect.stringContaining(`except ${exception} |`),
   })
   expect((await cluster.review('--allow', exception)).code).toBe(2)
   expect(await cluster.review('--never', never, '--except', exception, '--allow', exception)).toMatchObject({

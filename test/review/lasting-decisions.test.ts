@@ -63,9 +63,8 @@ describe('a denial whose flows have left the record', () => {
     const { questions, items } = await accessCase('old-denial-name').review()
     const proposed = questions.flatMap(({ choices }) => choices.filter(({ isSuggested }) => isSuggested))
     expect(proposed.flatMap(({ args }) => args)).not.toContain('8c83b94b')
-    expect(items.flatMap(({ choices }) => choices).find(({ id }) => id === '8c83b94b').risks[0].kind).toBe(
-      'admits-denied',
-    )
+    expect(items.flatMap(({ choices }) => choices).map(({ args }) => args.join(' '))).not.toContain('--allow 8c83b94b')
+    expect(items.flatMap(({ facts }) => facts.map(({ kind }) => kind))).toContain('rule-against-denial')
   })
 })
 
@@ -76,9 +75,12 @@ test('a denial follows a workload that keeps its selector under a new name', asy
   expect(await reaches('shop/site -> shop/db:5432', 'two-waits-renamed')).toBe(false)
 })
 
-test('a denied name that the rule for the internet admits is open, although it was never recorded', async () => {
+test('a rule for the internet is refused beside a denied name, although that was never recorded', async () => {
   const result = await accessCase('declared').review('--allow', 'b795ec6d', '--deny', '88fd7c0e', '--allow', 'usual')
-  expect([result.code, titlesOf(result, 'connection-admitted')]).toEqual([1, ['shop/web → stats.example.net:443']])
+  expect(result).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('would admit shop/web → stats.example.net:443'),
+  })
 })
 
 test('a pattern names the other workload that its rules admit', async () => {
@@ -122,8 +124,7 @@ describe('a waiting connection', () => {
   test('says that a workload needs its own label, if no selector can block it alone', async () => {
     const { print, review } = accessCase('wait-same-labels')
     expect((await print('--owner', 'shop')).out).toContain('a label of its own')
-    const denied = await review('--deny', '1e0dabbf')
-    expect([denied.code, titlesOf(denied, 'connection-denied')]).toEqual([1, []])
+    expect(await review('--deny', '1e0dabbf')).toMatchObject({ code: 2, err: expect.stringContaining('the line at') })
   })
 
   test('stays answered after a merge has restored its line', async () => {

@@ -305,24 +305,11 @@ test.each([
   expect(countIn(await review('--allow', id))).toBeLessThan(before)
 })
 
-test('a guarantee about labels needs an exception for the waypoint, and one for each server behind it', async () => {
+test('a guarantee about labels that no called workload has leaves the calls through a waypoint usual', async () => {
   const vault = { ...workload('shop/vault', 8, 8200), selector: { tier: 'secret' } }
   const { review, works } = recordShop(meshed('waypoint', { ...shop, workloads: [...shop.workloads, vault] }))
-  const guarantee = 'shop/web -> shop/tier=secret:8200'
-  await review('--never', guarantee)
-  const { items } = await review('--allow', 'usual')
-  const exceptions = items.flatMap(({ facts }) => facts.flatMap(({ exception }) => exception ?? []))
-  expect(exceptions).toContain('shop/web -> shop/waypoint:*/TCP')
-  await review('--never', guarantee, ...exceptions.flatMap((one) => ['--except', one]))
-  const facts = (await review('--allow', 'usual')).items.flatMap((item) => item.facts)
-  expect(facts.find(({ kind }) => kind === 'rule-against-guarantee').server).toMatch(
-    /^a new pod in shop with app=\w+,tier=secret/,
-  )
-  await review(
-    '--never',
-    guarantee,
-    ...['api', 'db', 'web'].flatMap((name) => ['--except', `shop/web -> shop/${name}`]),
-  )
-  await review('--allow', 'usual')
+  await review('--never', 'shop/web -> shop/tier=secret:8200')
+  const { summary } = await review('--allow', 'usual')
   expect(shop.calls.filter((one) => !works(one))).toEqual([])
+  expect(summary.patterns.guarantees).toMatchObject([{ status: 'holds' }])
 })

@@ -147,14 +147,16 @@ test('a wait can be answered after its flows have left the record', async () => 
   expect(await company.evaluate('reports/deploy/viewer', 'shop/deploy/db:8080')).toBe(1)
 })
 
-test('denying a waiting name behind a rule for the internet cuts no wanted server, and is not called blocked', async () => {
+test('a waiting name behind a rule for the internet can be denied after the printed removal of that rule', async () => {
   const { company, closed } = await closedByProposals(payments, upload)
   expect(closed).toMatchObject({ status: 'ready', items: [] })
   expect((await company.print('--owner', 'shop')).out).toMatch(/If an intruder.*The rule admits the internet/s)
-  const denied = await company.review('--deny', closed.waiting[0].id)
-  expect(denied.items[0].choices.flatMap(({ warnings }) => warnings).join()).toContain('pay.example.org')
-  expect(denied).toMatchObject({ status: 'not-ready', waiting: [], codes: ['connection-admitted'] })
+  const denial = ['--deny', closed.waiting[0].id]
+  const refused = await company.review(...denial)
+  expect(refused).toMatchObject({ code: 2, err: expect.stringContaining('policy remove shop/api internet:443') })
   expect(await company.evaluate('shop/deploy/api', '21.1.1.1:443')).toBe(0)
+  expect((await company.run('policy', 'remove', 'shop/api', 'internet:443', './policies')).code).toBe(0)
+  expect(await company.review(...denial)).toMatchObject({ code: 1, waiting: [], codes: ['connection-denied'] })
 })
 
 test('ownerLabel names the team, and a mistyped owner is an error', async () => {
@@ -195,15 +197,15 @@ test('a long review prints its first questions, and -o wide every item', async (
   expect((await company.print(...all, '-o', 'wide')).out.match(/--ask /g)).toHaveLength(25)
 })
 
-test('a wait outlasts a pattern that covers it, and can be denied meanwhile', async () => {
+test('a wait outlasts a pattern that covers it, and cannot be denied meanwhile', async () => {
   const { company, closed } = await closedByProposals(intrusion)
   const pattern = 'reports/* -> shop/db:8080'
   const { summary } = await company.review('--allow', pattern)
   expect((await company.review('--remove', summary.patterns.allowed[0].id)).waiting).toEqual(closed.waiting)
   await company.review('--allow', pattern)
   expect(await company.review('--deny', closed.waiting[0].id)).toMatchObject({
-    code: 1,
-    codes: ['connection-admitted'],
+    code: 2,
+    err: expect.stringContaining("policy remove 'reports/*' shop/db:8080"),
   })
 })
 

@@ -112,20 +112,12 @@ describe('the rule for every task of a scheduler', () => {
     expect(items[0].facts[0].newcomers).toMatchObject([{ title: 'jobs/audit-scan → jobs/store:8080' }])
   })
 
-  test('is withdrawn by the suggested choice if the user blocks one of its tasks', async () => {
+  test('is refused if the user blocks one of its tasks', async () => {
     const { itemsOfPods, review, admits } = changingPods([...tasks, ...runsOf('audit', 'scan', [13])])
     const [{ facts }] = await itemsOfPods()
-    const { items } = await review(
-      '--start',
-      'all',
-      '--allow',
-      'jobs/run_id=* -> jobs/store:8080',
-      '--deny',
-      facts[0].newcomers[0].id,
-    )
-    const admitted = items.find(({ code }) => code === 'connection-admitted')
-    const { code, codes } = await review(...admitted.choices.find(({ isSuggested }) => isSuggested).args)
-    expect([code, codes.includes('connection-admitted')]).toEqual([1, false])
+    const denial = ['--start', 'all', '--deny', facts[0].newcomers[0].id]
+    expect((await review(...denial, '--allow', 'jobs/run_id=* -> jobs/store:8080')).code).toBe(2)
+    expect((await review(...denial)).codes).not.toContain('connection-admitted')
     expect(await admits(labelsOfTask('audit', 'scan'))).toBe(false)
   })
 

@@ -282,20 +282,13 @@ test('a pattern for the internet keeps the rule for a declared name, whose addre
   expect(JSON.stringify(shop.policies())).toContain('orders.db.example.com')
 })
 
-test('a connection whose rule would break a guarantee for a new pod is not usual until it has an exception', async () => {
+test('a guarantee about a label that its client lacks leaves a connection usual, as policy allow stores it', async () => {
   const primary = { ...db, name: 'primary', subnet: 3, selector: { role: 'primary' } }
   const shop = await reviewed({ workloads: [web, db, primary], calls: [call('shop/web', 'shop/db', 5432)] })
-  const [guarantee, title] = ['shop/role=primary -> shop/db:5432', 'shop/web → shop/db:5432']
-  await shop.decide('--never', guarantee)
-  await shop.decide('--allow', 'usual')
-  expect(choiceOf(shop, title, 'allow')).toBeUndefined()
-  const exception = 'shop/web -> shop/db:5432'
-  const { id, facts } = shop.review.items.find((item) => item.title === title)
-  expect(await shop.decide('--allow', id)).toContain(guarantee)
-  expect(facts).toContainEqual({ kind: 'new-pod-against-guarantee', guarantee, exception })
-  await shop.decide('--never', guarantee, '--except', exception)
-  await shop.decide(...choiceOf(shop, title, 'allow').args)
-  expect(shop.review.items.map((item) => item.title)).not.toContain(title)
+  await shop.decide('--never', 'shop/role=primary -> shop/db:5432')
+  expect(await shop.decide('--allow', 'usual')).toBeUndefined()
+  expect(shop.review.items.map(({ title }) => title)).not.toContain('shop/web → shop/db:5432')
+  expect(shop.review.summary.patterns.guarantees).toMatchObject([{ status: 'holds' }])
 })
 
 test('a guarantee about another value of the label that a rule tests leaves its connection usual', async () => {

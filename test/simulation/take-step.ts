@@ -180,7 +180,7 @@ async function stateGroup(session: Session, random: Random): Promise<void> {
       .some(
         (probe) => !before(probe) && forEachMember(session, [...groupsOf(session.review), pods], probe).some(before),
       )
-  if (refusal?.includes('against the guarantee') && wouldBreakGuarantee()) return
+  if (refusal?.includes("the guarantee '") && wouldBreakGuarantee()) return
   if (refusal !== undefined) throw new Violation('group-refused', refusal)
   const { opened, closed } = differenceOf(session, before, session.closedAccess())
   const isStated = statedMatcherOf(session)

@@ -1,6 +1,6 @@
 /**
  * Finds the calls whose rule must not name a group, because a guarantee forbids them to some of its pods.
- * This chooses the ends of a rule, for an offer and for its write alike. Only `keep-guarantees.ts` judges the written rules.
+ * This chooses the ends of a rule, for an offer and for its write alike. Only the check judges the written rules.
  */
 
 import { matchesGlob } from '#base/glob'

@@ -10,7 +10,6 @@ import type { Cluster } from '#objects/model/cluster'
 import type { SelectedPods } from '#policies/access/access'
 import { podsIn } from '#policies/access/access'
 import type { CutEnd, ExampleCall, ExceptedPattern, ObjectFacts, Reached, TriedWay } from '#policies/check/known-ends'
-import type { TypedConnection } from '#policies/check/verdict'
 import { policiesByName } from '#policies/files/deployed-state'
 import { isGone } from '#policies/needs/lifetime'
 import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
@@ -160,12 +159,11 @@ export function findLostCall(
   before: ClusterAssessment,
   after: ClusterAssessment,
   connections: ExceptedPattern,
-): TypedConnection | undefined {
+): ExampleCall | undefined {
   // The search takes what `earlier` allows as known, so the two states change places.
   const earlier = { population: populationOf(after), exceptions: [] }
-  const found = findExample(populationOf(before), { ...connections, earlier })
-  const call = found.kind === 'allowed' ? describeCall(found.example) : undefined
-  return call?.isPresent ? call.example : undefined
+  const found = findExample(populationOf(before), { ...connections, keepsWorkloads: true, earlier })
+  return found.kind === 'allowed' ? describeCall(found.example) : undefined
 }
 
 function describeCall({ client, server, way }: Example): ExampleCall {

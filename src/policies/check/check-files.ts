@@ -6,6 +6,8 @@
 import { distinctValues } from '#base/distinct-values'
 import { matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
+import { namespaceOfEnd } from '#policies/access/access'
+import { accessSides } from '#policies/access/access-line'
 import { mayOverlap } from '#policies/access/overlap'
 import type { Pattern } from '#policies/patterns/pattern'
 import { printPattern } from '#policies/patterns/pattern'
@@ -32,6 +34,7 @@ import {
   denialsOf,
   denialsOfPattern,
   denialsWithEndIn,
+  forbiddenByAccess,
   forbiddenByDenial,
   linesLeftOpenIn,
 } from './denials'
@@ -56,8 +59,10 @@ export function checkFiles(given: Workspace, claim: FilesClaim, objects?: Object
   rejectBrokenFiles(given, namespaces)
   const workspace = withInheritedWorkloads({ workspace: given, objects }, ['allow', 'deny'])
   const files = { workspace, objects }
-  const ask = (own: CheckedFiles): readonly Partial<CheckResults>[] =>
-    claim.kind === 'directory' ? checkDirectory(own, namespaces, claim) : checkConnection(own, namespaces, claim)
+  const ask = (own: CheckedFiles): readonly Partial<CheckResults>[] => {
+    if (claim.kind === 'removed') return [checkForbidden(own, forbiddenByAccess(own, claim))]
+    return claim.kind === 'directory' ? checkDirectory(own, namespaces, claim) : checkConnection(own, namespaces, claim)
+  }
   const results = ask(files)
   const unowned = objects?.withUnownedPolicies()
   const unfinished = unfinishedNamespacesOf(workspace)
@@ -83,6 +88,10 @@ export function checkFiles(given: Workspace, claim: FilesClaim, objects?: Object
 function namespacesOfClaim(workspace: Workspace, claim: FilesClaim): readonly string[] {
   const all = [...workspace.keys()]
   if (claim.kind === 'directory') return claim.namespaces ?? all
+  if (claim.kind === 'removed')
+    return all.filter((name) =>
+      claim.access.some((one) => accessSides.some((side) => namespaceOfEnd(one[side]) === name)),
+    )
   return all.filter((name) => hasEndIn(claim.pattern, name))
 }
 
@@ -141,7 +150,7 @@ function checkDirectory(
 function checkConnection(
   files: CheckedFiles,
   ends: readonly string[],
-  { kind, pattern, address, former }: Exclude<FilesClaim, { readonly kind: 'directory' }>,
+  { kind, pattern, address, former }: Extract<FilesClaim, { readonly pattern: Pattern }>,
 ): readonly Partial<CheckResults>[] {
   const { workspace } = files
   const others = conflictsOfRules(workspace, compareSource(workspace, '', ends)).map(

@@ -140,14 +140,16 @@ export function partsInNamespaces(pattern: Pattern, namespaces: readonly string[
 
 /**
  * Finds a call that works although no rule has the selectors of the set: with other labels, by another policy, or through a node.
- * The selectors have decided for the pods that do not exist yet, wherever a rule of Portolan's admits them.
+ * The selectors have decided for the pods that do not exist yet, wherever a rule of Portolan's admits them outside a mesh.
  */
 function findUnruledCall({ workspace }: CheckedFiles, objects: ObjectFacts, question: ExceptedPattern): Reached {
   const reached = objects.reach(question)
   if (reached.kind === 'none') return reached
   const counts = ({ isPresent, policies = [], namespaces }: ExampleCall): boolean =>
     namespaces.every(objects.showsPoliciesOf) &&
-    (isPresent || (policies.length > 0 && !policies.some((name) => isOwnPolicy(workspace, namespaces, name))))
+    (isPresent ||
+      objects.hasMesh() ||
+      (policies.length > 0 && !policies.some((name) => isOwnPolicy(workspace, namespaces, name))))
   if (reached.kind === 'allowed' && counts(reached.example)) return reached
   const example = objects.findForwardedCall(question)
   if (example !== undefined) return { kind: 'allowed', example }
@@ -186,7 +188,7 @@ function policiesOf(workspace: Workspace, namespaces: readonly string[]): Return
 }
 
 /** The objects can lack the workload of an exception, such as a pod that has ended. Its `workload` line has its labels. */
-function withAbsentExceptions({ workspace, objects }: CheckedFiles, question: ExceptedPattern): ExceptedPattern {
+export function withAbsentExceptions({ workspace, objects }: CheckedFiles, question: ExceptedPattern): ExceptedPattern {
   const table = workloadsOfStore(storeOf(workspace))
   const endsOf = (end: PatternEnd): readonly PatternEnd[] => {
     if (end.kind !== 'workload' || objects?.servedPortsOf(end) !== undefined) return [end]

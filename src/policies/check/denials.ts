@@ -18,10 +18,11 @@ import { podEndsOf } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { accessFormat } from '#policies/store/access-file'
-import { acceptancesOfDenial } from '#policies/store/admissions'
+import { acceptancesOfDenial, idOfAdmission } from '#policies/store/admissions'
 import { inheritedFilesOf, ownFilesOf, parseAccessOf, sharedFilesOf } from '#policies/store/decision-store'
 import { patternWithId } from '#policies/store/decisions'
-import { linesOfRow } from '#policies/store/lines/expand-row'
+import { itemId } from '#policies/store/item-id'
+import { keysOfRow, linesOfRow } from '#policies/store/lines/expand-row'
 import { rowOfPattern } from '#policies/store/lines/row'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { contextOfStore, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '#policies/store/relate-ends'
@@ -34,6 +35,7 @@ import { findLeaks, placeOfRule } from './find-leaks'
 import type { CheckedFiles } from './known-ends'
 import { patternOfConnection } from './known-ends'
 import { namespacesOfRow } from './reject-broken-files'
+import { rowsByPlace } from './unchecked-lines'
 import type { LineLeftOpen, RuleAdmits } from './verdict'
 
 /** Returns what a denial forbids. With `*`, the claim about a directory has only the part of its namespaces. */
@@ -60,6 +62,18 @@ export function forbiddenByDenial(
     found: conflictsOfLeaks(workspace, leaks, access, { connection, denial: denial.place }),
     isAccepted: isAccepted(workspace, denial, { rules: [], isCertain: true }),
   }
+}
+
+/** Returns what a removal without a pattern claims to be closed. No engine can evaluate that, so its selectors decide. */
+export function forbiddenByAccess(
+  files: CheckedFiles,
+  { connection, access }: Pick<ForbiddenSet, 'connection' | 'access'>,
+): ForbiddenSet {
+  const found = access.flatMap((part) => {
+    const leaks = findLeaks(files, part, () => false)
+    return conflictsOfLeaks(files.workspace, leaks, part, { connection })
+  })
+  return { connection, access, places: [], question: undefined, found, isAccepted: false }
 }
 
 /** Returns the rules through which a part of a pattern passes, whichever line has them. */
@@ -184,13 +198,29 @@ function sparesInFiles(workspace: Workspace, denial: AccessLine, permit: Permit)
 /** An acceptance holds for the handwritten rules that have got a line with it. An earlier release stored no such line. */
 function isAccepted(workspace: Workspace, denial: AccessLine, leak: Leak): boolean {
   const decisions = knownDecisions(workspace)
-  const acceptances = acceptancesOfDenial(decisions, denial.title ?? '')
+  const acceptances = acceptancesOfDenial(decisions, denial.title ?? '').filter(({ id }) =>
+    isAboutAdmission(workspace, denial, id),
+  )
   if (acceptances.length === 0) return false
   if (acceptances.some(({ date }) => date === undefined)) return true
   const handwritten = handwrittenRulesOf(leak)
   const accepted = within(handwritten, allowedBy(decisions.access.lines))
   // A wider rule at the other end can open more of a set, but not of one connection.
   return accepted.length === handwritten.length || (accepted.length > 0 && !deniesSet(denial))
+}
+
+/**
+ * Before a connection was denied, the user can have accepted a risk of allowing it, which has the same title and another id.
+ * Only the flows show the ids of a set, and of a line that stores its own.
+ */
+function isAboutAdmission(workspace: Workspace, denial: AccessLine, id: string): boolean {
+  const row = rowsByPlace(workspace).get(denial.place ?? '')?.row
+  if (row === undefined || deniesSet(denial) || id === idOfAdmission(denial)) return true
+  const homes = namespacesOfLine(denial)
+  const key = keysOfRow(contextOfStore(storeOf(workspace)), row).find((own) =>
+    homes.some((home) => itemId('denied', home, own) === denial.id),
+  )
+  return key === undefined || homes.some((home) => itemId('open', home, key) === id)
 }
 
 function handwrittenRulesOf({ rules }: Leak): readonly RuleAccess[] {
@@ -218,8 +248,13 @@ function conflictsOfLeaks(
   const table = workloadsOfStore(storeOf(workspace))
   const isOfLines = leaks.every((leak) => leak.rules.length > 0 && leak.rules.every(({ line }) => line !== undefined))
   const distinct = groupBy(rules, ({ rule, line }) => line ?? `${printRef(rule.policy)} ${rule.rulePath}`)
-  return [...distinct.values()].map(([{ rule, line }]) => {
-    const [policy, place, admitted] = [printRef(rule.policy), placeOfRule(workspace, rule), wordsOfAccess(table, rule)]
+  return [...distinct.values()].map(([{ rule, line, permit }]) => {
+    const [policy, place] = [printRef(rule.policy), placeOfRule(workspace, rule)]
+    // The rule for the internet lists blocks, and its line has one word for them.
+    const admitted = wordsOfAccess(
+      table,
+      permit?.server.kind === 'internet' ? { ...rule, server: permit.server } : rule,
+    )
     const conflict = { kind: 'rule-admits', connection, denial, admitted, policy, place, line, isCertain } as const
     return { conflict, isCertain, isOfLines }
   })

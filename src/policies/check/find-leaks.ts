@@ -26,8 +26,12 @@ import { relateKnownEnds } from './relate-known-ends'
 /** One rule at each end that a policy isolates. It has none if neither end is isolated. */
 export type Leak = { readonly rules: readonly AdmittingRule[]; readonly isCertain: boolean }
 
-/** `line` is the place of the line that has the rule. */
-export type AdmittingRule = { readonly rule: RuleAccess; readonly line: string | undefined }
+/** `permit` has the rule, and `line` is its place. */
+export type AdmittingRule = {
+  readonly rule: RuleAccess
+  readonly permit: Permit | undefined
+  readonly line: string | undefined
+}
 
 type PossibleRule = AdmittingRule & { readonly isCertain: boolean }
 
@@ -120,13 +124,12 @@ function admittingRulesOf(
   const spared = permits.filter(
     (permit) => permit.facts.by === 'platform' || permit.facts.lookups !== undefined || isSpared(permit),
   )
-  return beyond(rules, spared).map(({ rule, isCertain }) => ({
-    rule,
-    isCertain,
-    line: rule.isHandwritten
+  return beyond(rules, spared).map(({ rule, isCertain }) => {
+    const permit = rule.isHandwritten
       ? undefined
-      : permits.find((permit) => within([rule], allowedBy(linesOfPermits([permit]))).length > 0)?.facts.place,
-  }))
+      : permits.find((one) => within([rule], allowedBy(linesOfPermits([one]))).length > 0)
+    return { rule, isCertain, permit, line: permit?.facts.place }
+  })
 }
 
 /** Returns the file and the line of a rule. */

@@ -27,7 +27,7 @@ export function findUnread(
   )
   const broken = [...ofObjects, ...ofFiles]
   const deciding =
-    claim.kind === 'directory'
+    claim.kind === 'directory' || claim.kind === 'removed'
       ? broken.filter((one) => affectsNamespaces(one, namespaces))
       : affectingConnection(workspace, claim.kind, claim.pattern, broken)
   return distinctValues(deciding.map(({ message, hint }): UnreadObject => ({ kind: 'unread', message, hint })))

@@ -1,6 +1,7 @@
 /** What a command claims about a directory, and what the check says about that claim. */
 
 import type { Direction } from '#network/policy/rules/policy-rule'
+import type { Access } from '#policies/access/access'
 import type { Pattern } from '#policies/patterns/pattern'
 import { printEnd, printPorts } from '#policies/patterns/pattern'
 import type { Workspace } from '#policies/store/workspace'
@@ -12,6 +13,8 @@ export type FilesClaim = {
   readonly today?: string | undefined
 } /** The lines, the decisions and the policies agree. Without `namespaces`, that is claimed for all. */ & (
   | { readonly kind: 'directory'; readonly namespaces?: readonly string[] | undefined }
+  /** A connection fails that no pattern has, such as one with the name of a port. `access` has its selectors. */
+  | { readonly kind: 'removed'; readonly connection: TypedConnection; readonly access: readonly Access[] }
   | {
       readonly kind: 'allowed' | 'blocked'
       readonly pattern: Pattern

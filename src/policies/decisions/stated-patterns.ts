@@ -2,18 +2,16 @@
 
 import { parseIp } from '#base/ip'
 import { addressBitsOf } from '#base/prefix'
-import { tunnelPorts } from '#network/istio/membership'
-import { isWaypoint } from '#network/istio/waypoints'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { carriedPortsOf } from '#policies/needs/carried-ports'
-import type { End, Need, Use } from '#policies/needs/need'
+import type { Need, Use } from '#policies/needs/need'
 import { outerSideOf } from '#policies/needs/need'
-import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
+import type { Pattern } from '#policies/patterns/pattern'
 import { includesEndpoint, includesUnderAnyName, isWithinPattern, ownersOfEnd } from '#policies/patterns/pattern-scope'
-import { intersectPorts, portsOfPattern, singlePort, tcpPorts, unitePorts } from '#policies/patterns/port-sets'
+import { intersectPorts, singlePort, tcpPorts, unitePorts } from '#policies/patterns/port-sets'
 import { portsAtServer } from '#policies/patterns/server-ports'
-import { type PodInventory, selectionOf } from '#policies/record/select-pods'
+import type { PodInventory } from '#policies/record/select-pods'
 import type { PatternTest } from '#policies/store/exceptions'
 import { asAllowedPattern, exceptionsAmong } from '#policies/store/exceptions'
 import type { PatternDecision, StatedPattern } from '#policies/store/pattern-decisions'
@@ -85,41 +83,14 @@ function includesUse(
 
 /** The first guarantee that a rule for this need would break. */
 export function guaranteeAgainst(stating: Stating, need: Need): StatedPattern | undefined {
-  return patternsWith(stating, 'deny').find((guarantee) => forbidsNeed(stating, guarantee, guarantee.pattern, need))
+  return patternsWith(stating, 'deny').find((guarantee) => forbidsNeed(stating, guarantee, need))
 }
 
-/** Returns the guarantees that a rule for this need would break for a new pod with the labels of both the rule and the guarantee. */
-export function guaranteesAgainstNewPods(stating: Stating, need: Need): readonly StatedPattern[] {
-  return patternsWith(stating, 'deny').filter((guarantee) => {
-    const { pattern } = guarantee
-    const client = withoutAddableLabels(stating.inventory, pattern.client, need.source)
-    const server = withoutAddableLabels(stating.inventory, pattern.server, need.target)
-    if (client === pattern.client && server === pattern.server) return false
-    // A new pod with a waypoint's selector need not be a waypoint, and then that tunnel leads to each of its TCP ports.
-    const hasEveryPort = server !== pattern.server && isTunnelToWaypoint(need) && portsOfPattern(pattern).has('TCP')
-    return forbidsNeed(stating, guarantee, { client, server, ports: hasEveryPort ? undefined : pattern.ports }, need)
-  })
-}
-
-export function isTunnelToWaypoint({ port, uses }: Need): boolean {
-  const servers = uses.map(({ pair }) => pair.target.endpoint)
-  return port === tunnelPorts.Istio && servers.some((server) => server.kind === 'pod' && isWaypoint(server.pod))
-}
-
-/** Returns the end of a pattern with only the labels that the workload's selector tests. A selected pod can have any other. */
-function withoutAddableLabels(inventory: PodInventory, end: PatternEnd, { owner }: End): PatternEnd {
-  if (end.kind !== 'labels' || owner === undefined || Object.keys(end.labels).length === 0) return end
-  const selector = selectionOf(inventory, owner)?.selector
-  if (selector === undefined) return end
-  const tested = [...Object.keys(selector.matchLabels), ...selector.matchExpressions.map(({ key }) => key)]
-  return { ...end, labels: Object.fromEntries(Object.entries(end.labels).filter(([key]) => tested.includes(key))) }
-}
-
-/** Whether `forbidden` has a connection of the need that no exception of the guarantee has. */
-function forbidsNeed(stating: Stating, guarantee: StatedPattern, forbidden: Pattern, need: Need): boolean {
+/** Whether the guarantee has a connection of the need that none of its exceptions has. */
+function forbidsNeed(stating: Stating, guarantee: StatedPattern, need: Need): boolean {
   return need.uses.some(
     (use) =>
-      includesUse(stating, forbidden, need, use) &&
+      includesUse(stating, guarantee.pattern, need, use) &&
       !exceptionsTo(stating, guarantee).some(({ pattern }) => includesUse(stating, pattern, need, use)),
   )
 }

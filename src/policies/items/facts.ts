@@ -80,8 +80,6 @@ export type Fact =
   | { readonly kind: 'inside-denial'; readonly denial: string }
   /** `exception` is the narrower pattern that would allow the connection. */
   | { readonly kind: 'against-guarantee'; readonly guarantee: string; readonly exception: string | null }
-  /** The connection is not forbidden, but its rule would also select a possible pod that is. */
-  | { readonly kind: 'new-pod-against-guarantee'; readonly guarantee: string; readonly exception: string | null }
   | { readonly kind: 'trial-against-guarantee' | 'offer-against-guarantee'; readonly guarantee: string }
   /** The wider rule that a choice writes, in the form that the user can edit. */
   | { readonly kind: 'offered-pattern'; readonly pattern: string }
@@ -93,6 +91,10 @@ export type Fact =
       readonly server: string
       readonly ports: string
     }
+  /** A choice is not offered, because its rule would admit a part of this denial. */
+  | { readonly kind: 'rule-against-denial'; readonly denial: string }
+  /** No choice blocks it, because the line at `place` would still admit it. `command` removes that line. */
+  | { readonly kind: 'admitted-by-line'; readonly place: string; readonly command: string | null }
   /** These wanted connections have the same labels at both ends, so no rule can block the item alone. */
   | { readonly kind: 'needs-own-label'; readonly connections: readonly string[] }
   | { readonly kind: 'command'; readonly purpose: 'start-trial' | 'delete-policy'; readonly command: string }

@@ -30,6 +30,8 @@ export type Item<Situation extends AnySituation = AnySituation> = DecisionScope 
   readonly situation: Situation
   readonly facts: readonly Fact[]
   readonly choices: readonly Choice[]
+  /** The verbs that it has no choice for, because their write would add a conflict. */
+  readonly withheld?: readonly ChoiceVerb[]
   /** `--allow all` takes an item with either value. */
   readonly takenBy?: 'usual' | 'all' | undefined
   /** Further namespaces that it blocks, besides those of its connections. */
@@ -112,6 +114,11 @@ export function withOnlyId(id: string): Required<Pick<Item, 'id' | 'aliases' | '
 /** The item itself, and each of its choices that has another id. */
 export function offersOf(item: Item): readonly Item[] {
   return [item, ...(item.alternative === undefined ? [] : [item.alternative]), ...(item.furtherOffers ?? [])]
+}
+
+/** The items that a decision about this one is made for. */
+export function leavesOf(item: Item): readonly Item[] {
+  return item.members?.flatMap(leavesOf) ?? [item]
 }
 
 /** True if `--ask` takes this id: its rules are for its own connections, and not for a pattern or for every pod. */

@@ -10,6 +10,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isDeniedToday } from '#policies/assessment/denied-today'
 import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, removableObstacles, viewOf } from '#policies/assessment/namespace-view'
+import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import {
   type ClusterNeeds,
   hasOnlyFailed,
@@ -29,7 +30,6 @@ import type { Standing } from '#policies/standing/standing'
 import { itemId } from '#policies/store/item-id'
 import type { Trial } from '#policies/trial/list-trials'
 import { irregularityOf } from './irregularity'
-import { guaranteeAgainstRule } from './pattern-facts'
 import { unseenWorkloads } from './unseen-workloads'
 
 /** This many workloads with the same peer are one item. */
@@ -112,7 +112,7 @@ export function awaitedWorkload(assessed: Assessed, need: Need): PodOwner | unde
       unseenOf(viewOf(assessed.assessment, owner.namespace)).has(owner) &&
       !assessed.decisions.byId.has(unseenIdOf(owner)),
   )
-  return awaited === undefined || guaranteeAgainstRule(assessed, need) !== undefined ? undefined : awaited
+  return awaited === undefined || guaranteeAgainst(assessed, need) !== undefined ? undefined : awaited
 }
 
 /** Whether a rule in the files would help. Only Cilium has rules for pings. */

@@ -18,7 +18,6 @@ import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
 import type { ListedItem } from '#policies/items/item'
 import { type ClosedDirections, listItems, type Situation } from '#policies/items/list-items'
 import { patternItems, patternsInScope } from '#policies/items/pattern-items'
-import type { BaselineOffer } from '#policies/items/rows/baseline-rows'
 import { type Need, subjectOf } from '#policies/needs/need'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editedSince, namespacesEditedSince } from '#policies/reconcile/edited-since'
@@ -30,10 +29,9 @@ import { takeGroups } from '#policies/review/decide/decide-groups'
 import { expandTested } from '#policies/review/decide/expand-tested'
 import { findDecidedItem, type Listing, only } from '#policies/review/decide/find-item'
 import { finishWrite } from '#policies/review/decide/finish-write'
-import { rejectBrokenGuarantees } from '#policies/review/decide/keep-guarantees'
 import { limitToDirection } from '#policies/review/decide/limit-to-direction'
 import { askedItem } from '#policies/review/decide/update-waits'
-import { withdrawBaselines, writeOffers } from '#policies/review/decide/write-baselines'
+import { withdrawBaselines } from '#policies/review/decide/write-baselines'
 import { refusalOfHandEdits } from '#policies/review/decide/write-choice'
 import { checkDenyPolicies } from '#policies/review/enforce/check-deny-policies'
 import type { NeedVerdict, Obstacle } from '#policies/standing/judge-need'
@@ -50,6 +48,7 @@ import { repeatableOf } from './repeatable-patterns'
 import { withTriedChoices } from './try-choices'
 import { withClusterDns } from './unchecked-dns-note'
 import { updateOpenLines } from './update-open-lines'
+import { withOffers, withStoredBaselines } from './with-offers'
 
 export type ReviewOptions = TeamOptions & {
   readonly direction?: Direction | undefined
@@ -188,22 +187,12 @@ function listUndecided(given: ClusterAssessment, judged: ReadonlySet<string>, se
   const { assess, direction } = setting
   const denying = assumeDefaultDeny(given, [...judged], direction, assess)
   const closed = [...denying.assumed.keys()].filter((name) => !denying.refused.has(name))
-  const offered = withOffers(denying, { offers: takenBaselines(given), namespaces: closed }, judged, setting)
+  const offered = withStoredBaselines(denying, { offers: takenBaselines(given), namespaces: closed }, judged, setting)
   const closing =
     given.decisions.patterns.length === 0
       ? offered
       : { ...offered, workspace: writeStatedLines(assess(offered.workspace, judged), closed, assess) }
   return { closing, before: tried(undecided(assess(closing.workspace, judged), closing, given.workspace), assess) }
-}
-
-function withOffers(
-  closing: Closing,
-  { offers, namespaces }: { readonly offers: readonly BaselineOffer[]; readonly namespaces: readonly string[] },
-  judged: ReadonlySet<string>,
-  setting: ClosingSetting,
-): Closing {
-  if (offers.length === 0 || namespaces.length === 0) return closing
-  return { ...closing, workspace: writeOffers(setting.assess(closing.workspace, judged), offers, namespaces, setting) }
 }
 
 function tried(outcome: Outcome, assess: Assessor): Outcome {
@@ -260,7 +249,6 @@ function decideListed(listed: Listed, judged: ReadonlySet<string>): Outcome {
   const after = undecided(assess(workspace, judged), { ...closing, assumed }, workspace)
   const [refusal] = [...closing.refused].flatMap((name) => refusalOfHandEdits(viewOf(after.assessment, name)) ?? [])
   if (refusal !== undefined) throw refusal
-  rejectBrokenGuarantees(shown.assessment, after.assessment)
   return {
     ...tried(after, assess),
     taken,
@@ -297,7 +285,6 @@ function repair(
   const decided = applyDecisions(before, setting, setting.assess)
   const workspace = updateOpenLines(before, setting.assess(decided.workspace, judged), setting, [])
   const after = undecided(setting.assess(workspace, judged), closing, workspace)
-  rejectBrokenGuarantees(before.assessment, after.assessment)
   return {
     ...after,
     items: withTriedChoices(after.assessment, after.items, setting.assess).map((item) =>

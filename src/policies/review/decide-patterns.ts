@@ -1,35 +1,29 @@
 /** Applies the decisions that are patterns: it stores guarantees, and hands the others to `policy allow` and `policy remove`. */
 
-import { printRef } from '#base/finding'
 import { isGlob } from '#base/glob'
 import { invariant } from '#base/invariant'
-import { refuseFlag } from '#diagnosis/context/query-error'
 import { printDay } from '#flows/instant'
-import { overridesNamespaces } from '#network/policy/rules/deny-precedence'
 import { directions } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isMissing, namespacesOfPattern } from '#policies/assessment/judge-guarantees'
 import { isHeld, viewOf } from '#policies/assessment/namespace-view'
-import { cutsOfPattern, namespacesWithRulesOf } from '#policies/assessment/stated-cuts'
+import { namespacesWithRulesOf } from '#policies/assessment/stated-cuts'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfNeed, needOfId } from '#policies/decisions/ids'
 import { guaranteeAgainst, overlapsNeed } from '#policies/decisions/stated-patterns'
 import { presentTimeOf } from '#policies/decisions/waits'
 import { waitingItems } from '#policies/items/codes/connection-waiting'
-import { describeCut } from '#policies/items/codes/pattern-denied'
 import { explainedRangeTest, isUnexplained } from '#policies/items/irregularity'
 import { hasId, type Item, offersOf } from '#policies/items/item'
 import { allowingRules } from '#policies/items/rule-parts'
 import { type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { isExactPattern, opensNamespace, type Pattern, podEndsOf } from '#policies/patterns/pattern'
-import { policiesDenying } from '#policies/reach/find-cuts'
 import { type DecisionLine, editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import type { ChoiceSetting, TakenChoices } from '#policies/review/decide/choice-step'
 import type { Choices } from '#policies/review/decide/choose-items'
 import { choosePatterns } from '#policies/review/decide/choose-patterns'
 import type { Listing } from '#policies/review/decide/find-item'
 import { followAcceptances } from '#policies/review/decide/follow-acceptances'
-import { rejectBrokenGuarantees } from '#policies/review/decide/keep-guarantees'
 import { endedWideAcceptances } from '#policies/review/decide/open-questions'
 import {
   deleteDenyPolicies,
@@ -92,11 +86,9 @@ export function decidePatterns(
   for (const stated of allow) {
     const old = current()
     workspace = acceptStatedRules(old, allowPattern(old, stated, assess), stated, assess)
-    rejectOverridden(old, stated)
     if (stated.places.length === 0) workspace = editDecisions(workspace, questionLines(old, stated.pattern))
   }
   const after = current()
-  rejectBrokenGuarantees(before, after)
   // Releases up to 0.11.0 deleted the lines that a pattern covered, and noted their ids.
   const restored = remove.flatMap(({ replaces = [] }) => replaces).filter((id) => needsRuleAgain(after, id))
   const answered = waitsAnsweredBy(after, allow).filter((id) => ![ids.deny, choices.ask].flat().includes(id))
@@ -123,19 +115,6 @@ function reasonLinesOf(
   if (verb !== 'allow' || reason === undefined || places.length === 0 || hasConnections) return []
   const line = printRemoval({ id, title: text.replace(' -> ', ' → ') }, printDay(presentTimeOf(assessment)), reason)
   return namespacesWithRulesOf(assessment, pattern).map((namespace) => ({ namespace, line }))
-}
-
-/** Throws if a cluster-wide policy denies a part of the pattern, because the review would offer to write its rules again and again. */
-function rejectOverridden(assessment: ClusterAssessment, { pattern, text }: StatedPattern): void {
-  const { policyIndex } = assessment
-  if (!policyIndex.policies.some(overridesNamespaces)) return
-  for (const cut of cutsOfPattern(assessment, pattern)) {
-    const denying = policiesDenying(policyIndex, cut).find(overridesNamespaces)
-    if (denying === undefined) continue
-    const { client, server } = describeCut(cut)
-    const problem = `leave ${client} → ${server} denied by ${printRef(denying.source.object)}, which no namespace can override`
-    throw refuseFlag(`--allow '${text}'`, `no file was changed, because its rules would ${problem}`)
-  }
 }
 
 /**

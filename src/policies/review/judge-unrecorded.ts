@@ -31,7 +31,6 @@ import { applyDecisions } from '#policies/review/decide/apply-decisions'
 import { podsOfWord } from '#policies/review/decide/choose-groups'
 import { type Choices, reasonsOf } from '#policies/review/decide/choose-items'
 import { finishWrite } from '#policies/review/decide/finish-write'
-import { rejectBrokenGuarantees } from '#policies/review/decide/keep-guarantees'
 import { idsOfLinesIn } from '#policies/review/decide/line-choices'
 import { updateWaits } from '#policies/review/decide/update-waits'
 import { checkDenyPolicies } from '#policies/review/enforce/check-deny-policies'
@@ -57,7 +56,6 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
   const workspace = hasIds ? decideUnrecorded(before, ids, assess) : before.edited.workspace
   const after = hasIds ? listUnrecorded(assess(workspace, judged), namespace) : before
   const { assessment } = after
-  rejectBrokenGuarantees(before.assessment, assessment)
   checkDenyPolicies(given, assessment, namespace)
   const ofPatterns = patternsInScope(assessment, namespace).flatMap((pattern) =>
     patternItems(assessment, pattern, statesOfReview(assessment)),

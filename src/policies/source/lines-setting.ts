@@ -4,7 +4,7 @@ import type { KnownPod } from '#flows/directory'
 import type { Labels } from '#objects/model/meta'
 import type { SelectedPods } from '#policies/access/access'
 import { checkFiles } from '#policies/check/check-files'
-import type { ExceptedPattern, ObjectFacts } from '#policies/check/known-ends'
+import type { ExampleCall, ExceptedPattern, ObjectFacts } from '#policies/check/known-ends'
 import type { FilesClaim, FilesVerdict, TypedConnection } from '#policies/check/verdict'
 import type { Pattern, PodsEnd } from '#policies/patterns/pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
@@ -64,8 +64,8 @@ export type KnownCluster = ObjectFacts & {
   readonly partsOf: (pattern: Pattern, namespaces: readonly string[]) => readonly PlacedPart[]
   /** Returns the namespaces of the files in which a pattern can need a rule: those of its ends, and of its waypoints. */
   readonly namespacesWithRulesOf: (pattern: Pattern) => readonly string[]
-  /** Returns one of these connections that present workloads have, and that they lack under the `edited` files. */
-  readonly findLostCall: (edited: Workspace, connections: ExceptedPattern) => TypedConnection | undefined
+  /** Returns one of these connections that the files allow, and that the `edited` files do not. It prefers one of present workloads. */
+  readonly findLostCall: (edited: Workspace, connections: ExceptedPattern) => ExampleCall | undefined
   /** Returns the lines of a namespace with an earlier format, which agree with its rules. */
   readonly adoptedLinesOf: (namespace: string) => AdoptedLines
   /** Returns the files with these namespaces in the present format. No rule changes. */

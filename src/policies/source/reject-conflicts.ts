@@ -1,7 +1,7 @@
 /** The writer refuses an edit if the check finds a conflict that it adds. */
 
 import { QueryError } from '#diagnosis/context/query-error'
-import { conflictsOfWrite, isOfLine } from '#policies/check/conflicts-of-write'
+import { conflictsOfWrite, isOfLine, type WriteConflict } from '#policies/check/conflicts-of-write'
 import type { ConnectionConflict } from '#policies/check/verdict'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -16,12 +16,15 @@ import { ObjectsNeeded } from './lines-setting'
 
 /** A command can report these conflicts in place of an error. */
 export class ConflictRefusal extends QueryError {
-  readonly conflicts: readonly ConnectionConflict[]
+  readonly conflicts: readonly WriteConflict[]
   /** The files with the refused rules. */
   readonly refused: Workspace
+  /** Completes "because". Its further lines are advice. */
+  readonly reason: string
 
-  constructor(message: string, conflicts: readonly ConnectionConflict[], refused: Workspace) {
-    super('usage.bad-argument', message)
+  constructor(reason: string, conflicts: readonly WriteConflict[], refused: Workspace) {
+    super('usage.bad-argument', `no file was changed, because ${reason}`)
+    this.reason = reason
     this.conflicts = conflicts
     this.refused = refused
   }
@@ -31,6 +34,7 @@ export class ConflictRefusal extends QueryError {
 type RefusableWrite = {
   readonly namespaces: readonly string[]
   readonly added: readonly CompiledRule[]
+  readonly changed: readonly CompiledRule[]
   readonly isCommand: boolean
 }
 
@@ -38,14 +42,15 @@ type RefusableWrite = {
 export function rejectConflicts(
   before: Workspace,
   after: Workspace,
-  { namespaces, added, isCommand }: RefusableWrite,
+  { namespaces, added, changed, isCommand }: RefusableWrite,
   setting: LinesSetting,
 ): void {
   const permits = added.flatMap((rule) => rule.permits)
   const ruled = new Set(permits.map(({ facts }) => facts.place))
   const files = { workspace: after, objects: setting.objects?.(after) }
-  const { certain, possible } = conflictsOfWrite({ before, after: files, namespaces, ruled })
-  const permitOf = (conflict: ConnectionConflict): Permit | undefined =>
+  const opened = [...added, ...changed].filter((rule) => rule.permits.some(({ facts }) => facts.by !== 'platform'))
+  const { certain, possible } = conflictsOfWrite({ before, after: files, namespaces, ruled, opened })
+  const permitOf = (conflict: WriteConflict): Permit | undefined =>
     permits.find(({ facts }) => isOfLine(conflict) && facts.place === conflict.line)
   // A guarantee outranks every line, so a person's line waits until the input shows that it keeps it.
   const undecided = possible.filter((one) => one.kind === 'guarantee' && permitOf(one)?.facts.by === 'pattern')
@@ -53,16 +58,31 @@ export function rejectConflicts(
   const conflicts = certain.length > 0 ? certain : undecided
   const first = conflicts.find(({ kind }) => kind === 'guarantee') ?? conflicts[0]
   if (first === undefined) return
-  const cause = wordCause(first, permitOf(first), isCommand)
-  throw new ConflictRefusal(`no file was changed, because ${cause}`, conflicts, after)
+  const cause = wordCause(first, permitOf(first), isCommand, setting)
+  throw new ConflictRefusal(cause, conflicts, after)
 }
 
-function wordCause(conflict: ConnectionConflict, permit: Permit | undefined, isCommand: boolean): string {
+function wordCause(
+  conflict: WriteConflict,
+  permit: Permit | undefined,
+  isCommand: boolean,
+  { commandOf }: Pick<LinesSetting, 'commandOf'>,
+): string {
   const title = shownTitleOf(conflict.connection.join(' → '))
+  const adviseException = (excepted: string, guarantee: string): string =>
+    `To make an exception, add this line beside that guarantee in ${decisionsFile}:\n  except ${excepted} | from="${guarantee}"`
   if (conflict.kind === 'guarantee') {
     const { guarantee, connection, isCertain } = conflict
     const advice = isCertain ? '' : "Name the cluster's objects with --from, so that their labels decide. "
-    return `the guarantee '${guarantee}' ${isCertain ? 'forbids' : 'may forbid'} ${connection.join(' -> ')}\n${advice}To make an exception, add this line beside that guarantee in ${decisionsFile}:\n  except ${permit?.facts.title} | from="${guarantee}"`
+    // The title of a review's line need not be a pattern.
+    const excepted = (permit?.facts.by === 'pattern' && permit.facts.title) || connection.join(' -> ')
+    return `the guarantee '${guarantee}' ${isCertain ? 'forbids' : 'may forbid'} ${connection.join(' -> ')}\n${advice}${adviseException(excepted, guarantee)}`
+  }
+  if (conflict.kind === 'still-works') {
+    const call = `the edit would let ${conflict.example.join(' reach ')}${conflict.way === undefined ? '' : ` by ${conflict.way}`}`
+    return conflict.denial === undefined
+      ? `${call}, against the guarantee '${conflict.connection.join(' -> ')}'\nAllow less, or add an except line beside that guarantee in ${decisionsFile}.`
+      : `${call}, and ${conflict.denial} denies ${title}\nAllow less, or delete that denial.`
   }
   if (conflict.kind === 'way-fails')
     return `${title} would fail by ${conflict.way}\nSet externalTrafficPolicy: Local in the Service, which keeps the address of the client.`
@@ -70,9 +90,23 @@ function wordCause(conflict: ConnectionConflict, permit: Permit | undefined, isC
     return conflict.verb === 'never'
       ? `the guarantee at ${conflict.line} is about this call to the Service at ${conflict.connection[1]}\nPolicies see its pods, so write ${conflict.meant[1]} in that guarantee.`
       : `a line for ${title} would open nothing; write ${conflict.meant[1]}`
-  const { line, denial } = conflict.kind === 'rule-admits' ? conflict : { line: undefined, denial: undefined }
-  if (permit === undefined) return `the line at ${line} admits ${title}; replace it with narrower lines first`
+  const { line, denial, admitted } = conflict
+  if (permit === undefined)
+    return [
+      `the line at ${line} admits ${title}`,
+      'Remove that line, with the lines inside it. Then allow what must still work, and block again.',
+      ...(admitted === undefined ? [] : [`  ${commandOf('remove', admitted)}`]),
+    ].join('\n')
   return `${isCommand ? permit.facts.title : line} would admit ${title}, which ${denial} denies; allow less, or delete that denial`
+}
+
+export function orRefusal<Written>(write: () => Written): Written | ConflictRefusal {
+  try {
+    return write()
+  } catch (error) {
+    if (error instanceof ConflictRefusal) return error
+    throw error
+  }
 }
 
 /** Returns the outcome of a write. If that is refused for conflicts that `isReported` accepts, it has those and no edit. */
@@ -81,11 +115,9 @@ export function reportingRefusal(
   isReported: (conflict: ConnectionConflict) => boolean,
   write: () => LinesOutcome,
 ): LinesOutcome {
-  try {
-    return write()
-  } catch (error) {
-    if (!(error instanceof ConflictRefusal) || !error.conflicts.some(isReported)) throw error
-    const report = { ...emptyReport, status: 'not-ready', conflicts: error.conflicts, isRefused: true } as const
-    return { report, edited: editedSince(given, given) }
-  }
+  const result = orRefusal(write)
+  if (!(result instanceof ConflictRefusal)) return result
+  if (!result.conflicts.some(isReported)) throw result
+  const report = { ...emptyReport, status: 'not-ready', conflicts: result.conflicts, isRefused: true } as const
+  return { report, edited: editedSince(given, given) }
 }

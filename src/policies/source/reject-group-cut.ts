@@ -28,9 +28,10 @@ export function rejectGroupCut(before: Workspace, after: Workspace, removed: Pat
     const pattern = patternOfConnection(connection)
     if (pattern === undefined) continue
     const cluster = knownClusterOf(setting, before)
-    const lost = cluster.knowsEnds(pattern)
+    const call = cluster.knowsEnds(pattern)
       ? cluster.findLostCall(after, { pattern, exceptions: [removed] })
-      : connection
+      : { example: connection, isPresent: true }
+    const lost = call?.isPresent ? call.example : undefined
     if (lost !== undefined)
       throw badRequest(
         [

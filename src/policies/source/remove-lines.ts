@@ -2,14 +2,12 @@
 
 import { didYouMean } from '#base/closest-name'
 import { distinctValues } from '#base/distinct-values'
-import { printRef } from '#base/finding'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Labels } from '#objects/model/meta'
-import { accessIn, allPorts } from '#policies/access/access'
+import { type Access, accessIn, allPorts } from '#policies/access/access'
 import { printAccessEnd } from '#policies/access/access-text'
 import { isOfLine } from '#policies/check/conflicts-of-write'
-import { findLeaks, placeOfRule } from '#policies/check/find-leaks'
-import type { RuleAdmits, TypedConnection } from '#policies/check/verdict'
+import type { TypedConnection } from '#policies/check/verdict'
 import type { Pattern } from '#policies/patterns/pattern'
 import { printEnd } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -29,7 +27,7 @@ import { withDroppedWorkloads } from './dropped-workloads'
 import { findUncheckedSelectors, requireFormerLines, withOldLabels } from './former-workload'
 import type { LinesOutcome, LinesReport, LineWarning } from './lines-report'
 import { emptyReport } from './lines-report'
-import type { LinesSetting } from './lines-setting'
+import { type LinesSetting, verdictOf } from './lines-setting'
 import type { PodsInput } from './match-pods'
 import { findWorkloadLines, podsInputOf } from './match-pods'
 import { reportingRefusal } from './reject-conflicts'
@@ -109,10 +107,18 @@ export function removeRowSet(given: Workspace, typed: Row, setting: LinesSetting
   const changed = changedLinesOf(given, workspace)
   // Without its denial, a connection may work or fail, as the other lines say.
   const isLifted = changed.removedLines.some((line) => splitVerb(line).verb === 'deny')
-  const admitting = isLifted ? [] : findAdmittingRules(input, withDroppedWorkloads(workspace, before), typed)
-  const conflicts = [...report.conflicts, ...admitting]
-  const status = conflicts.length > 0 ? 'not-ready' : report.status
-  return finishRemoval(given, workspace, { ...report, ...changed, status, conflicts, opened: [], closed: [] }, edits)
+  const claim = { kind: 'removed', connection: connectionOf(typed), access: accessOfRowSet(input, typed) } as const
+  const verdict = isLifted ? undefined : verdictOf(setting, withDroppedWorkloads(workspace, before), claim)
+  const conflicts = [...report.conflicts, ...(verdict?.conflicts ?? [])]
+  const warnings = [...(verdict?.unread ?? []), ...(verdict?.doubts ?? []), ...report.warnings]
+  const status =
+    conflicts.length > 0 ? 'not-ready' : report.status === 'ready' ? (verdict?.status ?? 'ready') : report.status
+  return finishRemoval(
+    given,
+    workspace,
+    { ...report, ...changed, status, conflicts, warnings, opened: [], closed: [] },
+    edits,
+  )
 }
 
 /** `oldLabels` are those of its pods, if the user has given them. */
@@ -199,16 +205,10 @@ function connectionOf({ clients, servers, ports }: RowSet): TypedConnection {
   return [print(clients), `${print(servers)}${ports === undefined ? '' : `:${ports.text}`}`]
 }
 
-function findAdmittingRules(input: PodsInput, workspace: Workspace, typed: RowSet): readonly RuleAdmits[] {
-  const context = contextOfStore(storeOf(input.workspace), compiledNamespacesOf(workspace)[0]?.target.platform)
+function accessOfRowSet(input: PodsInput, typed: RowSet): readonly Access[] {
+  const { workspace } = input
+  const context = contextOfStore(storeOf(workspace), compiledNamespacesOf(workspace)[0]?.target.platform)
   const clients = typed.clients.flatMap((word) => endsOfWord(input, context, word, 'client'))
   const servers = typed.servers.flatMap((word) => endsOfWord(input, context, word, 'server'))
-  const conflicts = accessIn({ clients, servers, ports: typed.ports?.list ?? [allPorts] })
-    .flatMap((access) => findLeaks({ workspace, objects: undefined }, access, () => false))
-    .flatMap(({ rules, isCertain }) => (isCertain ? rules : []))
-    .map(({ rule, line }): RuleAdmits => {
-      const [policy, place] = [printRef(rule.policy), placeOfRule(workspace, rule)]
-      return { kind: 'rule-admits', connection: connectionOf(typed), policy, place, line, isCertain: true }
-    })
-  return distinctValues(conflicts)
+  return accessIn({ clients, servers, ports: typed.ports?.list ?? [allPorts] })
 }

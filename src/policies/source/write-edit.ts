@@ -5,10 +5,11 @@ import type { Access } from '#policies/access/access'
 import { allowedBy, keyOfFacts } from '#policies/access/access-line'
 import { comparisonOf } from '#policies/check/compare-source'
 import { compile } from '#policies/compile/compile'
-import type { CompiledRule } from '#policies/compile/compiled-rule'
+import { type CompiledRule, keyOfPlaced } from '#policies/compile/compiled-rule'
 import { accessOfPaths, type ClosedPath } from '#policies/handwritten/rule-paths'
 import { firstWave, waveOf } from '#policies/print/sync-wave'
 import { hasRuleDifferences, type LineComparison } from '#policies/reconcile/compare-lines'
+import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { refusalOfOverwrite, refusalOfWrite } from '#policies/reconcile/refuse-edits'
 import { convertedNamespaceOf } from '#policies/reconcile/target-of-files'
 import { keyOfPermitAndFacts, linesOfPermits, type NamespaceLines, type Permit } from '#policies/store/permits'
@@ -27,8 +28,6 @@ export type RowsEdit = {
   readonly namespaces: readonly string[]
   /** What a command is about. Only `policy compile` leaves it out, and then acts on every hand edit of the lines. */
   readonly named?: NamedConnections
-  /** Set for a denial or a wide choice of a review. Its item has warned of the other line, and the review lists their conflict. */
-  readonly keepsConflicts?: boolean
 }
 
 /** The rules for these may differ from the lines before the edit, because the command settles that. */
@@ -55,16 +54,16 @@ export function writeEdit(given: Workspace, edit: RowsEdit, setting: LinesSettin
     return { ...write, target: { ...target, surroundings } }
   })
   const compiled = compileEdit(given, typed, writes)
-  if (!edit.keepsConflicts)
-    rejectConflicts(given, compiled, { namespaces, added, isCommand: named !== undefined }, setting)
+  const changed = planned.flatMap((write) => write.changed)
+  rejectConflicts(given, compiled, { namespaces, added, changed, isCommand: named !== undefined }, setting)
   const printed = planned.map(({ target }) => target.namespace)
   const tidied = tidyFiles(given, compiled, printed)
   // A review updates the copies once, after its last write.
   return setting.isReviewed ? tidied : withCurrentCopies(tidied, namespaces)
 }
 
-/** `added` are the rules that the edit is about. */
-type PlannedWrite = NamespaceWrite & { readonly added: readonly CompiledRule[] }
+/** `added` are the rules that the edit is about. `changed` are all that the policies lack, such as that of a new group. */
+type PlannedWrite = NamespaceWrite & Readonly<Record<'added' | 'changed', readonly CompiledRule[]>>
 
 function planCommand(
   given: Workspace,
@@ -89,7 +88,8 @@ function planCommand(
   })
   // A review that decides nothing still judges a hand edit, so it needs the default deny beside that.
   if (refusal !== undefined && closes.length === 0) throw refusal
-  const added = [...compile(after, target.platform).rules.values()].filter(({ permits }) => permits.some(isAllowed))
+  const rules = [...compile(after, target.platform).rules]
+  const written = new Set(writtenRulesOf(old).map(keyOfPlaced))
   return [
     {
       target,
@@ -97,7 +97,8 @@ function planCommand(
       closes,
       keepsPolicies: refusal !== undefined,
       parts,
-      added,
+      added: rules.flatMap(([, rule]) => (rule.permits.some(isAllowed) ? rule : [])),
+      changed: rules.flatMap(([key, rule]) => (written.has(key) ? [] : rule)),
       withdrawn: [...allowedBy(linesOfPermits(before.permits)), ...accessOfPaths(old, parts), ...named.denied],
     },
   ]
@@ -128,6 +129,7 @@ function planCompile(given: Workspace, typed: Workspace, namespace: string): rea
       withdrawn: stale,
       waves,
       added: comparison.missing,
+      changed: comparison.missing,
     },
   ]
 }

@@ -128,17 +128,6 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
               },
             ]),
       ]
-    case 'new-pod-against-guarantee':
-      return [
-        note(`its rule would also select a new pod with the labels of the guarantee: never ${fact.guarantee}`),
-        fact.exception === null
-          ? note('to allow it, narrow or delete the line of that guarantee')
-          : {
-              label: 'Fix',
-              text: 'to allow it, first state an exception:',
-              command: shellCommand`--never ${fact.guarantee} --except ${fact.exception}`,
-            },
-      ]
     case 'trial-against-guarantee':
       return [note(`its trial would break the guarantee: never ${fact.guarantee}`)]
     case 'offer-against-guarantee':
@@ -156,6 +145,16 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
         {
           ...note(`that needs --except for the guarantee: never ${fact.guarantee}`),
           withoutFlags: `that needs an exception to the guarantee: never ${fact.guarantee}`,
+        },
+      ]
+    case 'rule-against-denial':
+      return [note(`a rule is not offered, because it would admit ${fact.denial}, which you blocked`)]
+    case 'admitted-by-line':
+      return [
+        note(`no id blocks it, because the line at ${fact.place} admits it`),
+        {
+          ...fix('to block it, remove that line, and allow what must still work'),
+          ...(fact.command !== null && { command: fact.command }),
         },
       ]
     case 'offered-pattern':

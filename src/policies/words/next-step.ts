@@ -15,8 +15,8 @@ export type Commands = {
 export function layOutNextStep(items: readonly AnyItem[], { command, clusterCommand }: Commands): readonly Block[] {
   const next = (intro: string, words: string): readonly Block[] => commandList('Next', intro, [words])
   const [first] = items
-  const isForbidden = first?.facts.some(
-    ({ kind }) => kind === 'against-guarantee' || kind === 'new-pod-against-guarantee',
+  const isForbidden = first?.facts.some(({ kind }) =>
+    ['against-guarantee', 'rule-against-guarantee', 'rule-against-denial'].includes(kind),
   )
   if (command !== clusterCommand && first?.section === 'blocked' && !canBeAllowed(first) && !isForbidden)
     return next('Only the other end denies it. To decide it there, review all namespaces:', clusterCommand)

@@ -4,10 +4,10 @@ import { createHash } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Command, commandsOf, compileLines, itemOfSet, type Start, type State } from './commands'
+import { type Command, commandsOf, compileLines, itemOfSet, type Start, type State, type Step } from './commands'
 import { compareVerdicts, type Finding } from './compare-verdicts'
 import { Directory, type Files, isAccessFile, type Run } from './directory'
-import { denialsOf, expectationOf, nothingDecided } from './precedence'
+import { type Decided, denialsOf, expectationOf, nothingDecided } from './precedence'
 import type { SmallCluster } from './small-clusters'
 
 /** `lines` are the connections of the access files after the last step. */
@@ -132,7 +132,9 @@ async function takeStep(
   }
   if (run.review === undefined) {
     const isRight =
-      (run.status === 2 || (isRefused && run.status === 1)) && mayBeRefused && isSame(run.files, given.files)
+      (run.status === 2 || (isRefused && run.status === 1)) &&
+      (mayBeRefused || isUnlistedConflict(directory.cluster, from.state, step)) &&
+      isSame(run.files, given.files)
     return { ...from, faults: isRight ? [] : faultsOf([{ kind: 'refused', detail: run.error.trim() }]) }
   }
   const state = { ...given, files: run.files, review: run.review }
@@ -140,6 +142,18 @@ async function takeStep(
   // The oracle does not say what a later write makes of a hand edit, so no sequence continues from it.
   if (isHandEdit) return { ...from, faults: faultsOf(ofVerdicts) }
   return { state, steps, faults: faultsOf([...compare(directory, state, run), ...ofVerdicts]) }
+}
+
+/** Rule 4: a review refuses the second line of a conflict, so it must not list that choice. */
+function isUnlistedConflict({ probes }: SmallCluster, before: State, { args = [], decided }: Step): boolean {
+  const hasConflict = (own: Decided, probe: string): boolean =>
+    expectationOf({ ...own, handwritten: [] }, probe) === 'conflict'
+  const isListed = before.review.items.some(({ choices }) => choices.some((one) => one.args.join() === args.join()))
+  return (
+    args.length > 0 &&
+    !isListed &&
+    probes.some((probe) => hasConflict(decided, probe) && !hasConflict(before.decided, probe))
+  )
 }
 
 /** After an edit of the lines, a write may ask for `policy compile`. The user then runs that, and repeats the command. */

@@ -29,7 +29,12 @@ test('the rule for the internet goes whole, and its other servers become items a
     outside('web', 'EGRESS', '81.2.69.7', { ...day(23), detail: { dnsName: 'drop.example.net' } }),
   ])
   const internetId = internetIdOf(review.run().items.find(({ title }) => title.includes('cards')))
-  const [item] = review.run({ allow: [internetId], deny: [review.id('drop.example.net')] }).items
+  const id = review.id('drop.example.net')
+  expect(() => review.run({ allow: [internetId], deny: [id] })).toThrow('would admit pay/web → drop.example.net:443')
+  review.run({ allow: [internetId] })
+  const decisions = review.files.get('portolan-decisions.txt')
+  review.files.set('portolan-decisions.txt', `${decisions}deny ${id} pay/web → drop.example.net:443\n`)
+  const [item] = review.run().items
   expect(item.code).toBe('connection-admitted')
   expect(review.list({ remove: [item.id] })).toEqual(['denied pay/web → api.cards.example:443'])
   expect(review.text()).not.toContain('ipBlock')

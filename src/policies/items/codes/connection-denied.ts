@@ -9,6 +9,7 @@ import { isPing } from '#policies/access/access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { denialsAround, isInDeletedSet, wasRemoved } from '#policies/decisions/decided-needs'
 import { idOfInternetOffer } from '#policies/decisions/ids'
+import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { isInDeniedNamespace } from '#policies/decisions/stored-ends'
 import { theInternet } from '#policies/needs/address-ranges'
 import { mostlyFails } from '#policies/needs/count-use'
@@ -40,7 +41,7 @@ import { type Item, withOnlyId } from '../item'
 import { canBeAllowed } from '../listing'
 import { type Network, networkChoiceOf, networkFor } from '../network-offer'
 import { idOfOffer } from '../offer'
-import { guaranteeAgainstRule, guaranteeFacts, offeredPatternFacts } from '../pattern-facts'
+import { guaranteeFacts, offeredPatternFacts } from '../pattern-facts'
 import { allowingAddresses, everyAddressOffers, recordedOffers } from '../recorded-offer'
 import { sameServerOffers } from '../same-server-offer'
 import { nextRunRisks, selectorFacts } from '../selector-risks'
@@ -65,7 +66,7 @@ export function deniedItems(assessed: Assessed, needs: readonly Need[]): readonl
       sideEffectsOf(assessed, need).length + cautionsOf(assessed, need).length === 0 &&
       irregularityOf(assessed, need) === undefined &&
       denialsAround(assessed, need).length === 0 &&
-      guaranteeAgainstRule(assessed, need) === undefined,
+      guaranteeAgainst(assessed, need) === undefined,
   )
   return groupNeeds(assessed, needs, isPlain).map((group) => deniedItem(assessed, group))
 }
@@ -93,6 +94,7 @@ function itemOfGroup(assessed: Assessed, group: Grouped): Item<ConnectionDenied>
     situation: { kind: 'connection-denied' },
     facts: factsOf(assessed, group, traits),
     choices: [...allowChoices(assessed, group, traits), ...denyChoices(assessed, group, traits)],
+    ...(traits.isForbidden && { withheld: ['allow'] }),
     takenBy,
     connections: needs,
     parts: [],
@@ -155,6 +157,8 @@ export function internetChoiceOf(item: Item, risks: readonly Risk[] = []): Item 
 /** What the facts, the choices and the section of an item depend on. */
 type Traits = {
   readonly canAllow: boolean
+  /** A guarantee has one of its connections. */
+  readonly isForbidden: boolean
   /** Its rule names a range in place of the recorded peers or ports. */
   readonly isWide: boolean
   /** Its rule can only list the addresses that a server on the internet has had so far. */
@@ -179,11 +183,12 @@ function traitsOf(assessed: Assessed, group: Grouped): Traits {
       widening ? sharedLabelRisks(assessed.inventory, selectedOwnersOf(assessed, need)) : sideEffectsOf(assessed, need),
     ),
   )
+  const isForbidden = needs.some((need) => guaranteeAgainst(assessed, need))
   // A monitor whose targets are all blocked looks like a scan too.
   const canAllow =
     (!isScan || needs.every(hasOnlyFailed) || !needs.some(hasOnlyFailed)) &&
     needs.some((need) => canBeAllowed(assessed, need) || isUncertainAddress(assessed, need)) &&
-    !needs.some((need) => guaranteeAgainstRule(assessed, need))
+    !isForbidden
   const isWide = widening !== undefined && !isStandard
   const units = isWide ? unitsOfRange(needs) : undefined
   const judged = units === undefined ? needs : [...units.keys()]
@@ -196,6 +201,7 @@ function traitsOf(assessed: Assessed, group: Grouped): Traits {
   const isOfBadStart = irregularities.some((one, at) => one !== found[at])
   return {
     canAllow,
+    isForbidden,
     isWide,
     isPinned:
       canAllow && !isScan && !widening && needs.every((need) => isPinnedToPublicAddresses(assessed.context, need)),

@@ -1,12 +1,14 @@
 /** `pattern-denied`: the policies do not allow all of a pattern that the user has allowed. */
 
+import { printRef } from '#base/finding'
 import { containsIp, printPrefix } from '#base/prefix'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { overridesNamespaces } from '#network/policy/rules/deny-precedence'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { blockedDenialsOf } from '#policies/items/check-offers'
 import { type Pattern, printPattern } from '#policies/patterns/pattern'
-import type { PolicyCheck } from '#policies/reach/find-cuts'
+import { type PolicyCheck, policiesDenying } from '#policies/reach/find-cuts'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { withAdmittedDenials } from '../check-offers'
 import { choice, type Risk } from '../choices'
@@ -31,6 +33,10 @@ export function deniedPatternItem(
   const risks = overriddenException(assessment, pattern, cut)
   const allowing = { ...choice('allow', { kind: 'allow-pattern' }, risks), isSuggested: risks.length === 0 }
   const denied = blockedDenialsOf(assessment)
+  // No rule of a namespace would end the item.
+  const overriding = policiesDenying(assessment.policyIndex, cut)
+    .filter(overridesNamespaces)
+    .map(({ source }) => printRef(source.object))
   return {
     id,
     kind: 'denied',
@@ -44,9 +50,9 @@ export function deniedPatternItem(
       example: describeCut(cut),
       direction: cut.direction,
     },
-    facts: [],
+    facts: overriding.length === 0 ? [] : [{ kind: 'deny-rule', policies: overriding }],
     choices: [
-      withAdmittedDenials(assessment, allowing, [pattern], denied),
+      ...(overriding.length === 0 ? [withAdmittedDenials(assessment, allowing, [pattern], denied)] : []),
       choice('remove', { kind: 'remove-pattern' }),
     ],
     connections: [],

@@ -4,6 +4,7 @@ import { distinctValues } from '#base/distinct-values'
 import { groupBy } from '#base/group-by'
 import { printInstant } from '#flows/instant'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { countUse } from '#policies/needs/count-use'
 import { hasOnlyFailed, type Need } from '#policies/needs/need'
 import { blockedOf } from '#policies/standing/blocked'
@@ -15,7 +16,6 @@ import { blocking, choice, type Risk } from '../choices'
 import type { Item } from '../item'
 import { canBeAllowed, trialOf } from '../listing'
 import { idOfOffer } from '../offer'
-import { guaranteeAgainstRule } from '../pattern-facts'
 import { sideEffectsOf } from '../side-effects'
 import { type ConnectionDenied, deniedItems } from './connection-denied'
 
@@ -63,7 +63,7 @@ function trialTaking(assessed: Assessed, need: Need): Trial | undefined {
   const { source, target, reasons } = need
   if (assessed.onTrial.verdictOf(need).kind === 'denied' || !canBeAllowed(assessed, need)) return undefined
   if (blockedOf(assessed.today, need) !== undefined || (hasOnlyFailed(need) && reasons.size === 0)) return undefined
-  if (guaranteeAgainstRule(assessed, need) !== undefined) return undefined
+  if (guaranteeAgainst(assessed, need) !== undefined) return undefined
   const isKnownCaller = reasons.size > 0 || source.owner?.namespace === target.owner?.namespace
   return (
     (source.owner && trialOf(assessed, source.owner)) ??

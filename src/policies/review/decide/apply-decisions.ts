@@ -17,7 +17,7 @@ import { rowsForGroupsOfNotes } from '#policies/items/rows/group-rows'
 import { editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
 import { namespacesEditedSince } from '#policies/reconcile/edited-since'
 import { type ChoiceText, redeciding } from '#policies/source/choice-text'
-import { ConflictRefusal } from '#policies/source/reject-conflicts'
+import { ConflictRefusal, orRefusal } from '#policies/source/reject-conflicts'
 import type { Workspace } from '#policies/store/workspace'
 import { type Choices, type Chosen, chooseItems } from './choose-items'
 import { chosenDenials, decisionLines } from './decision-lines'
@@ -110,48 +110,55 @@ function withoutImplied({ verdictOf }: ClusterAssessment, chosen: Chosen, { answ
   return { ...chosen, allow: chosen.allow.filter(isNamed), settled: chosen.settled.filter(isNamed) }
 }
 
-/** Closes, opens and compares. If `usual` or `all` would open more than its items, it repeats the opening without those. */
+/** Closes, opens and compares. If `usual` or `all` would open more than its items or add a conflict, it repeats the opening without those. */
 function decideItems(listing: Listing, chosen: Chosen, assess: Assessor): Decided {
   const before = listing.assessment
   const between = closeChosen(before, chosen, assess)
+  const openingOf = (routine: readonly ChosenItem[]) => allowText(before, between, { ...chosen, routine })
+  const write = (text: ChoiceText) => orRefusal(() => writeChoice(between, text, assess))
   const leftOut: Decided['leftOut'][number][] = []
   for (let { routine } = chosen; ;) {
-    const opening = allowText(before, between, { ...chosen, routine })
-    const { written, refusal } = tryWriting(between, opening.text, assess)
-    const after = assess(written, before.judged)
+    const opening = openingOf(routine)
+    const written = write(opening.text)
+    const isRefused = written instanceof ConflictRefusal
+    const after = assess(isRefused ? written.refused : written, before.judged)
     const surprises = findSurprises(before, after, opening)
     const [first] = surprises
-    if (first === undefined) {
-      if (refusal !== undefined) throw refusal
-      const workspace = storeDecisions(listing, after, opening.effective)
-      return { workspace, taken: routine, settled: opening.effective.settled, leftOut }
-    }
-    const effects = new Map(
+    const reasons = new Map(
       surprises.toReversed().flatMap((one) => one.items.map((item) => [item, printInOneLine(one)] as const)),
     )
-    const blamed = routine.filter((item) => effects.has(item))
-    if (blamed.length === 0) throw refusal ?? refusalOf(first)
-    for (const item of blamed)
-      leftOut.push({
-        namespace: item.namespace,
-        message: `${item.title} was left out, because its rule would ${effects.get(item)}`,
-      })
-    routine = routine.filter((item) => !effects.has(item))
+    if (!routine.some((item) => reasons.has(item))) {
+      if (isRefused) {
+        const { item, refusal } = findRefusedItem(routine, written, (items) => write(openingOf(items).text))
+        reasons.set(item, refusal.reason.replace(/\n.*/s, ''))
+      } else if (first !== undefined) throw refusalOf(first)
+      else {
+        const workspace = storeDecisions(listing, after, opening.effective)
+        return { workspace, taken: routine, settled: opening.effective.settled, leftOut }
+      }
+    }
+    for (const item of routine.filter((one) => reasons.has(one)))
+      leftOut.push({ namespace: item.namespace, message: `${item.title} was left out, because ${reasons.get(item)}` })
+    routine = routine.filter((item) => !reasons.has(item))
   }
 }
 
-/** A choice in bulk can leave out the item that the writer refuses, so this also returns the files that were refused. */
-function tryWriting(
-  assessment: ClusterAssessment,
-  text: ChoiceText,
-  assess: Assessor,
-): { readonly written: Workspace; readonly refusal?: ConflictRefusal } {
-  try {
-    return { written: writeChoice(assessment, text, assess) }
-  } catch (error) {
-    if (error instanceof ConflictRefusal) return { written: error.refused, refusal: error }
-    throw error
+/** Returns the first of `items` with which the write is refused. It throws if the write is refused without any of them. */
+function findRefusedItem(
+  items: readonly ChosenItem[],
+  ofAll: ConflictRefusal,
+  write: (items: readonly ChosenItem[]) => Workspace | ConflictRefusal,
+): { readonly item: ChosenItem; readonly refusal: ConflictRefusal } {
+  let [accepted, refused, refusal] = [-1, items.length, ofAll]
+  while (refused - accepted > 1) {
+    const count = Math.floor((accepted + refused) / 2)
+    const result = write(items.slice(0, count))
+    if (result instanceof ConflictRefusal) [refused, refusal] = [count, result]
+    else accepted = count
   }
+  const item = items[refused - 1]
+  if (item === undefined) throw refusal
+  return { item, refusal }
 }
 
 function refusalOf({ effect, remedies = [], remediesWithoutFlags = remedies }: Surprise): Error {
@@ -186,7 +193,7 @@ function storeDecisions(before: Listing, after: ClusterAssessment, chosen: Chose
 
 /** The message of a note cannot have a line break. */
 function printInOneLine({ effect, remedies }: Surprise): string {
-  return remedies === undefined ? effect : `${effect}. ${remedies.join(' ')}`
+  return `its rule would ${remedies === undefined ? effect : `${effect}. ${remedies.join(' ')}`}`
 }
 
 /** Writes the rules of items that follow from another decision, and that no review lists. */
@@ -197,4 +204,9 @@ export function allowItems(assessment: ClusterAssessment, allow: readonly Chosen
   )
   const chosen = { allow, deny: [], remove: [], routine: [], settled: [], lines: [] }
   return decideItems({ assessment, closed, items }, chosen, assess).workspace
+}
+
+/** Writes the denials of items that the user has not chosen yet. */
+export function denyItems(assessment: ClusterAssessment, deny: readonly ChosenItem[], assess: Assessor): Workspace {
+  return closeChosen(assessment, { allow: [], deny, remove: [], routine: [], settled: [], lines: [] }, assess).workspace
 }

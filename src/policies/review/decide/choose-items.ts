@@ -9,11 +9,10 @@ import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
 import { isUnseenItemId } from '#policies/items/codes/record-incomplete'
 import { isAboutGoneEnd } from '#policies/items/codes/rule-unused'
 import { type ChosenItem, hasId, type ListedItem, verbsOf } from '#policies/items/item'
-import { setsOfItem } from '#policies/items/sets-of-item'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { needTitle } from '#policies/needs/need'
 import type { Pattern } from '#policies/patterns/pattern'
-import { type Decisions, type StoredDecision, titleOfDecision } from '#policies/store/decisions'
+import type { Decisions, StoredDecision } from '#policies/store/decisions'
 import { asTested, callsMetadataServer, testedId } from './allow-tested'
 import { findAllowedItem, findDecidedItem, findDenialOfSet, findDeniedGroup, type Listing } from './find-item'
 import { type ChosenLine, idsOfLinesIn } from './line-choices'
@@ -100,7 +99,7 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
       connections: listed.has(item) ? member.connections.filter((need) => !single.has(need)) : member.connections,
     }))
   const itemsOf = (verb: ChoiceVerb): readonly ChosenItem[] =>
-    distinct.flatMap((one) => (one.verb === verb && verbsOf(one.item).includes(verb) ? rest(one.item, one.id) : []))
+    distinct.flatMap((one) => (one.verb === verb && takesVerb(one.item, verb) ? rest(one.item, one.id) : []))
   const takenInBulk = (item: ListedItem): readonly ChosenItem[] => {
     if (decided.has(item.id) || (item.alternative && decided.has(item.alternative.id))) return []
     // The recorded clients of an entrance are usual, whatever the user decides about all others.
@@ -128,8 +127,13 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
     remove: [...itemsOf('remove'), ...gone.flatMap((item) => rest(item, 'gone'))],
     lines: lines.map(({ verb, id }) => ({ id, isDenial: verb === 'deny', reason: reasons.get(id) })),
     routine: review.items.flatMap(takenInBulk).flatMap(withoutDenied),
-    settled: distinct.flatMap(({ verb, id, item }) => (verbsOf(item).includes(verb) ? [] : rest(item, id))),
+    settled: distinct.flatMap(({ verb, id, item }) => (takesVerb(item, verb) ? [] : rest(item, id))),
   }
+}
+
+/** The writer has the last word on a choice that is not listed for a conflict, and names that conflict. */
+function takesVerb(item: ListedItem, verb: ChoiceVerb): boolean {
+  return [...verbsOf(item), ...(item.withheld ?? [])].includes(verb)
 }
 
 type ChosenId = { readonly verb: ChoiceVerb; readonly id: string }
@@ -177,9 +181,7 @@ function itemToDecide(review: Listing, { verb, id }: ChosenId, removesRules: boo
         withoutFlags: 'to cut off one workload, block its own connection',
       })
     if (verb === 'allow') rejectUnwritable(review, item, id)
-    if (verb === 'allow') rejectForbidden(item, id)
-    if (verb === 'allow' && item.kind === 'denied') rejectDeniedSet(review, item, id)
-    if (verbsOf(item).includes(verb) || (item.kind === 'denied' && item.parts.length > 0)) return item
+    if (takesVerb(item, verb) || (item.kind === 'denied' && item.parts.length > 0)) return item
     const others = verbsOf(item)
       .map((one) => `--${one}`)
       .join(' or ')
@@ -194,13 +196,6 @@ function itemToDecide(review: Listing, { verb, id }: ChosenId, removesRules: boo
   if (earlier === undefined ? isDone(review, { verb, id }) : earlier.verb === (verb === 'allow' ? 'accept' : verb))
     return undefined
   throw missingItemError(review, verb, id)
-}
-
-/** A denial spares only what lies strictly inside it. The files can still admit its own set, as after a merge. */
-function rejectDeniedSet({ assessment }: Listing, item: ListedItem, id: string): void {
-  const titles = setsOfItem(assessment, item).map(({ denial }) => titleOfDecision({ subject: denial }))
-  const stored = assessment.decisions.all.find((one) => one.verb === 'deny' && titles.includes(titleOfDecision(one)))
-  if (stored !== undefined) throw conflictError(assessment.decisions, { verb: 'allow', id }, stored)
 }
 
 function conflictError(
@@ -249,31 +244,6 @@ function countsAsAllowed({ situation, choices }: ListedItem, verb: ChoiceVerb, r
   if (situation.kind !== 'connection-undecided') return false
   if (verb === 'allow') return removesRules
   return verb === 'remove' || choices.some(({ effect }) => effect.kind === 'block-connections')
-}
-
-function rejectForbidden({ title, facts, parts, choices }: ListedItem, id: string): void {
-  const tried = facts.find((one) => one.kind === 'rule-against-guarantee')
-  if (tried !== undefined && !verbsOf({ choices }).includes('allow'))
-    throw refuseFlag(
-      `--allow ${id}`,
-      `its rule would let ${tried.client} reach ${tried.server} on ${tried.ports}, against the guarantee '${tried.guarantee}'`,
-      {
-        withFlags: 'an exception needs --except',
-        withoutFlags: 'make an exception to the guarantee first',
-      },
-    )
-  const fact = facts.find((one) => one.kind === 'against-guarantee' || one.kind === 'new-pod-against-guarantee')
-  if (fact === undefined || parts.length > 0) return
-  if (fact.kind === 'new-pod-against-guarantee')
-    throw refuseFlag(
-      `--allow ${id}`,
-      `the rule for ${title} would also select a new pod with the labels of the guarantee '${fact.guarantee}'; its item prints the exception to state first`,
-    )
-  const example = fact.exception === null ? '' : `, such as '${fact.exception}'`
-  throw refuseFlag(`--allow ${id}`, `${title} is against the guarantee '${fact.guarantee}'`, {
-    withFlags: `an exception needs --except${example}`,
-    withoutFlags: `make an exception to the guarantee first${example}`,
-  })
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Separates the patterns among the user's decisions from the ids, and refuses one that cannot be meant. */
 
-import { badRequest, FlagError, refuseFlag } from '#diagnosis/context/query-error'
+import { badRequest, refuseFlag } from '#diagnosis/context/query-error'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { denyPoliciesInFiles } from '#policies/assessment/enforced-guarantees'
 import { patternsWith } from '#policies/decisions/stated-patterns'
@@ -115,19 +115,13 @@ function resolve(
   const find = (own: StatedPattern['verb']): StatedPattern | undefined =>
     patternsWith(assessment, own).find((one) => one.text === text)
   const [allowed, guarantee] = [find('allow'), find('deny')]
-  if (verb === 'deny' && allowed !== undefined) {
-    const conflict = `conflicts with ${allowed.places.join(' and ')}, which allows it`
-    throw new FlagError(
-      `${flag} ${conflict}; undo that with --remove first`,
-      `the guarantee ${conflict}; remove that connection first`,
-    )
-  }
   // To remove the rules that violate a guarantee does not lift it.
-  const enforcesGuarantee =
+  if (
     verb === 'remove' &&
+    allowed === undefined &&
     guarantee !== undefined &&
-    findExample(populationOf(assessment), { pattern, exceptions: [] }).kind !== 'none'
-  if (verb !== 'deny' && guarantee !== undefined && !enforcesGuarantee)
+    findExample(populationOf(assessment), { pattern, exceptions: [] }).kind === 'none'
+  )
     throw refuseFlag(
       flag,
       `no decision accepts or lifts a guarantee; add an exception with --except, or delete ${guarantee.places.join(' and ')}`,
@@ -138,5 +132,5 @@ function resolve(
   if (verb === 'remove') return statePattern({ verb: 'allow', pattern })
   const problem = verb === 'allow' ? whyUnwritable(assessment, pattern) : undefined
   if (problem !== undefined) throw refuseFlag(flag, problem)
-  return allowed ?? guarantee ?? statePattern({ verb, pattern })
+  return find(verb) ?? statePattern({ verb, pattern })
 }

@@ -39,7 +39,6 @@ import { type ChosenGroups, chooseGroups } from './choose-groups'
 import type { Listing } from './find-item'
 import { followAcceptances } from './follow-acceptances'
 import { editGroupLines, updateGroupLines } from './group-lines'
-import { rejectBrokenGuarantees } from './keep-guarantees'
 import { endedWideAcceptances } from './open-questions'
 import { writeChoice } from './write-choice'
 
@@ -99,7 +98,6 @@ function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: As
   const completed = writeChoice(between, { added }, assess)
   const written = followAcceptances(grouped, completed, assess)
   const after = assess(written, given.judged)
-  rejectBrokenGuarantees(grouped, after)
   const removedKeys = new Set(ofRemoved.map(({ key }) => key))
   return removeDecisions(
     written,

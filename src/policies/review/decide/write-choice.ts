@@ -4,7 +4,6 @@ import { groupBy } from '#base/group-by'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { type Access, accessIn, directions } from '#policies/access/access'
 import { allowedBy, isNote, namespacesOfLine } from '#policies/access/access-line'
-import { isOneAddress } from '#policies/access/index-access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { targetOfView } from '#policies/assessment/target-of-view'
@@ -13,7 +12,7 @@ import { withoutBlockedCopies } from '#policies/reconcile/inherit-rows'
 import { refusalOfOverwrite, refusalOfWrite } from '#policies/reconcile/refuse-edits'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
 import { linesSettingOf } from '#policies/review/writer-setting'
-import { type AddedRow, type ChoiceText, joinTexts } from '#policies/source/choice-text'
+import { type ChoiceText, joinTexts } from '#policies/source/choice-text'
 import { typeChoice } from '#policies/source/type-choice'
 import { filesOfNamespaces } from '#policies/source/type-row'
 import { writeEdit } from '#policies/source/write-edit'
@@ -64,18 +63,7 @@ export function writeChoice(
     ...linesSettingOf(assessment, (workspace) => assess(workspace, assessment.judged)),
     appliedOf: (name: string) => targetOfView(viewOf(assessment, name)).surroundings,
   }
-  // A denial that the file takes over from another one, or whose words change, is no choice of this command.
-  const allowsOnly = named.allowed.size > 0 && closes === undefined && rows.denied.length === 0
-  const keepsConflicts = !allowsOnly || added.some(hasWideEnd)
-  const edit = { typed, namespaces, named, keepsConflicts }
-  return withoutEmptyFiles(assessment.workspace, writeEdit(given, edit, setting))
-}
-
-/** True for a row with more than one workload, name or address at an end, such as any client or the internet. */
-function hasWideEnd({ row: { clients, servers } }: AddedRow): boolean {
-  return [...clients, ...servers].some(({ pattern, end }) =>
-    end === undefined ? pattern?.kind === 'internet' : end.kind !== 'name' && !isOneAddress(end),
-  )
+  return withoutEmptyFiles(assessment.workspace, writeEdit(given, { typed, namespaces, named }, setting))
 }
 
 /** Returns the namespaces in which the edited rows have rules, and the access of the deleted rows and of the new denials. */

@@ -37,7 +37,7 @@ function isPublicCall({ section, recorded, choices }: QuestionItem): boolean {
 
 /** An outage, a trial and a connection against a guarantee keep their own questions. */
 function canFollow({ section, facts }: QuestionItem): boolean {
-  const isForbidden = facts.some(({ kind }) => kind === 'against-guarantee' || kind === 'new-pod-against-guarantee')
+  const isForbidden = facts.some(({ kind }) => kind === 'against-guarantee' || kind === 'rule-against-guarantee')
   return section !== 'blocked' && section !== 'trial' && !isForbidden
 }
 

@@ -189,7 +189,7 @@ function nameOfConnection(
   }
   if (by === 'platform' && id === undefined) return factsOfDns(home)
   const [port = allPorts] = ports
-  const portKey = port.kind === 'all' ? '*' : `${printRowPorts([port]).replace(/\/.*/, '')}/${port.protocol}`
+  const portKey = keyOfPort(port)
   const isEveryPod = (side: LineSide): boolean => by === 'baseline' && connection[side].ends.every(isWholeNamespace)
   const [source, target] = accessSides.map((side) => (isEveryPod(side) ? everyPod : connection[side].title))
   const title = `${source} → ${target}:${printRowPorts([port])}`
@@ -201,6 +201,20 @@ function nameOfConnection(
       : idOfBaselineKey('ingress', client.key, portKey),
     title,
   }
+}
+
+function keyOfPort(port: AccessPort): string {
+  return port.kind === 'all' ? '*' : `${printRowPorts([port]).replace(/\/.*/, '')}/${port.protocol}`
+}
+
+/** Returns the key from which the review makes the ids of each connection of a row. */
+export function keysOfRow(context: LineContext, row: Row): readonly string[] {
+  const [clients = [], servers = []] = accessSides.map((side) => endsOfSide(context, row, side, false))
+  return clients.flatMap((client) =>
+    servers.flatMap((server) =>
+      (row.ports?.list ?? []).map((port) => `${client.key} ${server.key} ${keyOfPort(port)}`),
+    ),
+  )
 }
 
 /** A label that starts with `=` is a whole title. Any other replaces the server, or a client that is no pod. */

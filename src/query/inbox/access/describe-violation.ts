@@ -35,8 +35,7 @@ export function offerExceptions(items: readonly QuestionItem[]): readonly Offere
   const offers = items
     .flatMap(({ facts }) => facts)
     .flatMap((fact) => {
-      if (fact.kind !== 'against-guarantee' && fact.kind !== 'new-pod-against-guarantee') return []
-      if (fact.exception === null) return []
+      if (fact.kind !== 'against-guarantee' || fact.exception === null) return []
       return { guarantee: fact.guarantee, connection: connectionOf(parsePattern(fact.exception, 'an exception')) }
     })
   return [...new Map(offers.map((offer) => [JSON.stringify(offer), offer])).values()]
