@@ -228,6 +228,39 @@ describeLab('a declared cluster of overlays', () => {
     expect(specs()).toEqual(before)
   })
 
+  test('has the list of a generated kustomization restored by a compile', async () => {
+    const repository = await migrated('overlays')
+    const { policy, read, write, path, files } = repository
+    await policy('allow shop/api shop/db:5432 ./policies/prod')
+    const [list, name] = ['policies/prod/shop/kustomization.yaml', 'shop.db-deployment.networkpolicy.yaml']
+    const [before, entry] = [files(), `  - ${name}\n`]
+    expect(read(list)).toContain(entry)
+    const mistakes = [
+      () => write(list, read(list).replace(entry, '')),
+      () => write(list, read(list).replace(entry, `<<<<<<< HEAD\n${entry}=======\n  - gone.yaml\n>>>>>>> main\n`)),
+      () => rmSync(path(`policies/prod/shop/${name}`)),
+    ]
+    for (const make of mistakes) {
+      make()
+      expect((await policy('compile --check ./policies/prod')).code).not.toBe(0)
+      const { code, text } = await policy('compile ./policies/prod')
+      expect(code, text).toBe(0)
+      expect(files()).toEqual(before)
+    }
+  })
+
+  test("changes only its own entries in the user's kustomization", async () => {
+    const { policy, read, write } = await migrated('overlays')
+    const list = 'policies/prod/shop/kustomization.yaml'
+    const own = `${read(list).replace(/^#.*/, '# Owned by the shop team')}commonAnnotations: {team: shop} # for billing\n`
+    write(list, own)
+    write('policies/prod/shop/draft.yaml', 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: draft}\n')
+    expect(await policy('allow shop/api shop/db:5432 ./policies/prod')).toMatchObject({ code: 0 })
+    expect(await policy('compile ./policies/prod')).toMatchObject({ code: 0 })
+    expect(read(list)).not.toBe(own)
+    expect(read(list).replace(/^ +- shop\.db-.*\n/m, '')).toBe(own)
+  })
+
   test('can block a shared line for itself, and cannot remove it', async () => {
     const repository = await migrated('overlays')
     const { policy, files } = repository

@@ -28,7 +28,7 @@ import { isFile } from '#sources/optional-files'
 import { listChangedFiles } from '#sources/policies/changed-files'
 import { findClusterDirectories, onlyClusterOf } from '#sources/policies/cluster/find-cluster'
 import { showsWorkloads } from '#sources/policies/cluster/find-versions'
-import { missingKustomizationsOf } from '#sources/policies/cluster/generated-kustomization'
+import { missingKustomizationsOf, outdatedKustomizationsIn } from '#sources/policies/cluster/generated-kustomization'
 import { namespacesOfFolder } from '#sources/policies/cluster/narrow-claim'
 import { restoredSelectorsOf } from '#sources/policies/cluster/restore-selectors'
 import { guardsOnlyDecisions } from '#sources/policies/code-owners'
@@ -168,19 +168,23 @@ function isUncompiled(workspace: Workspace): boolean {
 /** `repaired` are the files that were written before the directory was read again. */
 type OpenedLines = { readonly store: PolicyStore; readonly workspace: Workspace; readonly repaired: readonly string[] }
 
-/** A write first gives a kustomization to each folder that an overlay lists. A compile also restores the selectors that one changes. */
+/** A write first gives a kustomization to each folder that an overlay lists. A compile also corrects its list, and the selectors that an overlay changes. */
 async function openLines(directory: string, options: OpenOptions, action: LinesLayout['action']): Promise<OpenedLines> {
+  const relisted = action.kind === 'compile' ? [...outdatedKustomizationsIn(directory)] : []
+  const write = (texts: typeof relisted): void =>
+    writeFiles('.', new Map(texts.map(([path, text]) => [relative('.', path), text])))
+  write(relisted)
   const opened = await openEntryDirectory(directory, options)
   const { repository } = opened.store
   const repairs = [
     ...(action.kind === 'check' ? [] : missingKustomizationsOf(repository)),
     ...(action.kind === 'compile' ? restoredSelectorsOf(repository) : []),
   ]
-  writeFiles('.', new Map(repairs.map(([path, text]) => [relative('.', path), text])))
+  write(repairs)
   const { store, checked } = repairs.length === 0 ? opened : await openEntryDirectory(directory, options)
   const further = action.kind === 'close' ? action.namespaces : []
   const workspace = new Map([...checked, ...further].map((name) => [name, store.filesOf(name)]))
-  return { store, workspace, repaired: repairs.map(([path]) => path) }
+  return { store, workspace, repaired: [...relisted, ...repairs].map(([path]) => path) }
 }
 
 /** A file of `--from` is no manifest that the directory deploys if it is an export of a cluster. */

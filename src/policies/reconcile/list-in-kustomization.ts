@@ -5,6 +5,7 @@ import type { ObjectRef } from '#base/finding'
 import { printRef } from '#base/finding'
 import { badRequest } from '#diagnosis/context/query-error'
 import { appendItems, findNode, parseNode, removeItem } from '#policies/files/edit-yaml'
+import { parseGeneratedKustomization, printKustomization } from '#policies/files/kustomization-text'
 import { findPolicyPlace } from '#policies/files/policy-files'
 import { deletedFile, directoryOf, isKustomization } from '#policies/files/policy-manifest'
 import type { Edits } from './edit-policy'
@@ -17,8 +18,15 @@ export function listInKustomization({ files, parsed, root }: PolicyFolder, edits
   const added = [...edits.keys()].filter((path) => isNew(path) && !isKustomization(path)).sort()
   if (kustomization === undefined || added.length === 0) return
   const text = edits.get(kustomization)?.join('') ?? files.get(kustomization) ?? ''
+  const names = added.map((path) => path.slice(kustomization.lastIndexOf('/') + 1))
+  const generated = parseGeneratedKustomization(text)
+  // In a sorted list, two branches rarely add their files at the same place.
+  if (generated !== undefined) {
+    edits.set(kustomization, [printKustomization([...generated, ...names])])
+    return
+  }
   const prefix = /^ *- +["']?\.\//m.test(text) ? './' : ''
-  const items = added.map((path) => ({ comments: [], rule: prefix + path.slice(kustomization.lastIndexOf('/') + 1) }))
+  const items = names.map((name) => ({ comments: [], rule: prefix + name }))
   const listed = appendItems(
     /^\s*[^#\s]/m.test(text) ? text : `${text}\nresources:\n`.trimStart(),
     [],

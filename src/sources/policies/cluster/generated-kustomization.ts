@@ -1,21 +1,14 @@
 /** The kustomization of a folder of policies, which exists only if an overlay lists that folder. */
 
 import { existsSync, readdirSync } from 'node:fs'
+import { parseGeneratedKustomization, printKustomization } from '#policies/files/kustomization-text'
 import type { PolicyFiles } from '#policies/files/parse-policies'
-import { extname, join } from '#system/paths'
-import { isFile } from '../../optional-files'
-import { isWithin } from '../../repository/boundary'
+import { basename, dirname, extname, join, listRecursively } from '#system/paths'
+import { isDirectory, isFile, tryReadFile } from '../../optional-files'
+import { isWithin, realPathOf } from '../../repository/boundary'
 import { type GroupedRepository, slotsIn } from '../group-pieces'
 
 export const kustomizationName = 'kustomization.yaml'
-
-const header = '# Portolan keeps this list equal to the policies of this folder.'
-
-export function printKustomization(resources: readonly string[], isGenerated = true): string {
-  const items = resources.toSorted().map((name) => `\n  - ${/^[\w./-]+$/.test(name) ? name : JSON.stringify(name)}`)
-  const type = 'apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n'
-  return `${isGenerated ? `${header}\n` : ''}${type}resources:${items.join('') || ' []'}\n`
-}
 
 /** Returns the kustomizations that are missing, by path. Until they exist, the overlays that list their folders do not render. */
 export function missingKustomizationsOf({ entryPoints, directory }: GroupedRepository): PolicyFiles {
@@ -24,9 +17,30 @@ export function missingKustomizationsOf({ entryPoints, directory }: GroupedRepos
     .flatMap(slotsIn)
     .flatMap((slot) => (slot.kind === 'kustomization' && !isWithin(directory, slot.directory) ? slot.files : []))
     .filter((path) => isWithin(directory, path) && !isFile(path) && extname(path) === '')
-  const manifestsIn = (folder: string): readonly string[] =>
-    (existsSync(folder) ? readdirSync(folder) : []).filter((name) => /^[^.].*\.ya?ml$/.test(name))
   return new Map(folders.map((folder) => [join(folder, kustomizationName), printKustomization(manifestsIn(folder))]))
+}
+
+/** Returns the new text of each generated kustomization whose list differs from its folder, as after a merge. */
+export function outdatedKustomizationsIn(directory: string): PolicyFiles {
+  const names = isDirectory(directory) ? listRecursively(directory) : []
+  const paths = names
+    .filter((name) => basename(name) === kustomizationName && !/(?:^|\/)\./.test(name))
+    .map((name) => join(directory, name))
+    .filter((path) => isWithin(realPathOf(directory), realPathOf(path)))
+  return new Map(
+    paths.flatMap((path) => {
+      const text = tryReadFile(path) ?? ''
+      const listed = parseGeneratedKustomization(text)
+      if (listed === undefined) return []
+      const wanted = printKustomization(manifestsIn(dirname(path)))
+      return printKustomization(listed) === wanted && !text.includes('<<<<<<<') ? [] : [[path, wanted] as const]
+    }),
+  )
+}
+
+function manifestsIn(folder: string): readonly string[] {
+  const names = existsSync(folder) ? readdirSync(folder) : []
+  return names.filter((name) => /^[^.].*\.ya?ml$/.test(name) && name !== kustomizationName)
 }
 
 export const chartTemplatePath = 'templates/portolan-policies.yaml'

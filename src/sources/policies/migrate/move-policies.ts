@@ -4,16 +4,12 @@ import { readdirSync } from 'node:fs'
 import { groupBy } from '#base/group-by'
 import { portableNameOf } from '#base/portable-name'
 import { shellCommand } from '#base/shell-command'
+import { printKustomization } from '#policies/files/kustomization-text'
 import { parsePolicies } from '#policies/files/parse-policies'
 import { deletedFile, isGenerated, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
 import { basename, dirname, join, relative } from '#system/paths'
 import { isWithin } from '../../repository/boundary'
-import {
-  chartTemplatePath,
-  kustomizationName,
-  printChartTemplate,
-  printKustomization,
-} from '../cluster/generated-kustomization'
+import { chartTemplatePath, kustomizationName, printChartTemplate } from '../cluster/generated-kustomization'
 import { type GroupedRepository, isUnplaced } from '../group-pieces'
 import type { Piece, Slot } from '../trace-policies'
 import { cannotMigrate, type MigrationDraft, moveFile, readDraft, readOriginal } from './draft'
