@@ -11,8 +11,8 @@ const first = Number(process.env.PORTOLAN_SEED ?? 1)
 const seeds = Array.from({ length: Number(process.env.PORTOLAN_SEEDS ?? 4) }, (_, at) => first + at)
 const objects = ['--from', './objects.json']
 
-let compared = 0
-afterAll(() => expect(compared).toBeGreaterThanOrEqual(seeds.length))
+let [compared, guaranteed] = [0, 0]
+afterAll(() => expect(Math.min(compared, guaranteed)).toBeGreaterThanOrEqual(seeds.length))
 
 test.each(seeds)('in the cluster of seed %i', async (seed) => {
   const root = mkdtempSync(join(tmpdir(), 'portolan-one-meaning-'))
@@ -23,8 +23,8 @@ test.each(seeds)('in the cluster of seed %i', async (seed) => {
   expect(await session.decide(...closing.flatMap(({ id }) => ['--allow', id]))).toBeUndefined()
   const choices = session.review.items
     .flatMap((item) => item.choices)
-    .filter(({ effect, admits }) => effect.kind === 'allow-connections' && admits?.length === 1)
-    .filter(({ admits: [pattern] }) => /^\S+ -> \S+:\d+$/.test(pattern) && !pattern.endsWith(':53'))
+    .filter(({ effect, admits }) => /^allow-(?:connections|ports|range)$/.test(effect.kind) && admits?.length === 1)
+    .filter(({ admits: [pattern] }) => /^\S+ -> \S+:[\d-]+(?:\/UDP)?$/.test(pattern) && !/:53\b/.test(pattern))
 
   const resultOf = async (write: () => Promise<boolean>) => {
     let result: { readonly isRefused: boolean; readonly open: readonly string[] }
@@ -36,22 +36,36 @@ test.each(seeds)('in the cluster of seed %i', async (seed) => {
     })
     return result
   }
-  for (const { args, admits } of choices) {
-    const [pattern] = admits
-    compared++
-    const byCommand = await resultOf(
-      async () => (await session.run('policy', 'allow', ...pattern.split(' -> '), './policies', ...objects)).code === 2,
-    )
-    const byLine = await resultOf(async () => {
+  /** `policy compile` refuses a line inside a guarantee with status 1, because the files then contradict each other. */
+  const isRefusedCommand = async (...words: string[]): Promise<boolean> => {
+    const before = JSON.stringify(session.files())
+    const { code } = await session.run('policy', ...words, './policies', ...objects)
+    return (code === 1 || code === 2) && JSON.stringify(session.files()) === before
+  }
+  /** Returns whether all three ways are refused. */
+  const compareWays = async (args: readonly string[], pattern: string): Promise<boolean> => {
+    const byCommand = await resultOf(() => isRefusedCommand('allow', ...pattern.split(' -> ')))
+    const byLine = await resultOf(() => {
       const namespaces = pattern.split(' -> ').map((end) => end.split('/')[0])
       const hasEnd = (text: string): boolean =>
         namespaces.some((name) => new RegExp(`^namespace ${name}( |$)`, 'm').test(text))
       session.editDecisions((text) => (hasEnd(text) ? `${text}allow ${pattern}\n` : text))
-      return (await session.run('policy', 'compile', './policies', ...objects)).code === 2
+      return isRefusedCommand('compile')
     })
     expect(byLine, `typed: ${pattern}`).toEqual(byCommand)
     expect(await resultOf(async () => (await session.decide(...args)) !== undefined), `id: ${pattern}`).toEqual(
       byCommand,
     )
+    return byCommand.isRefused
+  }
+  for (const { args, admits } of choices) {
+    const [pattern] = admits
+    compared++
+    await compareWays(args, pattern)
+    await session.undoAfter(async () => {
+      if ((await session.decide('--never', pattern)) !== undefined) return
+      guaranteed++
+      expect(await compareWays(args, pattern), `under a guarantee: ${pattern}`).toBe(true)
+    })
   }
 })
