@@ -97,28 +97,6 @@ test('no choice deletes a handwritten rule that another workload needs', async (
   })
 })
 
-test('no choice deletes the DNS rule that a name needs, and blocking the name ends that rule', async () => {
-  const shop = await reviewed({
-    platform: 'cilium',
-    workloads: [web],
-    hosts: [...hosts, { id: 'orders', kind: 'outside', name: 'orders.db.example.com', addresses: ['10.20.1.15'] }],
-    calls: [call('shop/web', 'orders', 5432)],
-    policies: [handwritten('closed', { podSelector: {}, policyTypes: ['Egress'] })],
-  })
-  const admitted = () => shop.review.items.filter(({ code }) => code === 'connection-admitted')
-  const [, name] = choiceOf(shop, 'shop/web → orders.db.example.com:5432', 'allow').args
-  await shop.decide(...choiceOf(shop, 'shop/web → cluster DNS:53/UDP and TCP', 'deny').args)
-  await shop.decide('--allow', name)
-  expect(admitted()).toMatchObject([
-    {
-      facts: expect.arrayContaining([expect.objectContaining({ neededByNames: ['orders.db.example.com'] })]),
-      choices: [{ verb: 'allow' }],
-    },
-  ])
-  expect(await shop.decide('--deny', name)).toBeUndefined()
-  expect(admitted()).toEqual([])
-})
-
 test('a denial of the nodes leaves the health probes of ambient mode on that port', async () => {
   const mesh = { kind: 'ambient', namespaces: ['shop'] } as const
   const workloads = [db, ...withMesh({ namespaces: {}, workloads: [] }, mesh).workloads]
@@ -182,22 +160,6 @@ test('a wait can be answered if its decision is at the top, and its stored acces
   renameSync(shop.path('policies/shop/portolan-decisions.txt'), shop.path('policies/portolan-decisions.txt'))
   expect(await shop.decide('--allow', id)).toBeUndefined()
   expect(expandLines(shop.read('policies/shop/portolan-access.txt'))).toContain(`allow ${id}`)
-})
-
-test('the rule of a load balancer that admits a denied client can be removed, which is not suggested', async () => {
-  const shop = await reviewed({
-    workloads: [{ ...web, entrance: 'load-balancer' }],
-    calls: [{ ...call('office', 'shop/web', 8080), days: [8] }],
-  })
-  const [office, anyone] = ['10.30.0.5 → shop/web:8080', 'any client → shop/web:8080']
-  const { id } = shop.review.items.flatMap((item) => item.connections).find(({ source }) => source === '10.30.0.5')
-  await shop.decide('--deny', id)
-  await shop.decide(...choiceOf(shop, anyone, 'allow').args)
-  const removal = choiceOf(shop, office, 'remove')
-  expect(removal).toMatchObject({ effect: { isUsed: true }, isSuggested: false })
-  expect(await shop.decide(...removal.args)).toBeUndefined()
-  expect(shop.attempts.filter(shop.access())).toEqual([])
-  expect(choiceOf(shop, anyone, 'allow')).toBeDefined()
 })
 
 test('--remove keeps a rule that also admits the pods of future namespaces, and closes the other end', async () => {

@@ -8,6 +8,7 @@ import { containsPrefix, type Prefix, parsePrefixOrIp, prefixesOverlap } from '#
 import { privateRanges } from '#base/special-ranges'
 import { QueryError } from '#diagnosis/context/query-error'
 import {
+  type Access,
   type AccessEnd,
   type AccessPort,
   type AccessSet,
@@ -202,10 +203,12 @@ function mayConflict(assessment: ClusterAssessment, candidate: Candidate): boole
     choices.every(({ verb, risks }) => verb !== 'allow' || risks.every(({ kind }) => kind === 'may-be-intruder'))
   if (denied.length === 0 || (isPlain && !canAdmitOthers(candidate.offer))) return false
   const offered = accessOfCandidate(assessment)(candidate).flatMap(accessIn)
-  const hasMesh = assessment.inventory.mesh !== undefined
-  return offered.some((own) =>
-    denied.some((other) => accessMayOverlap(hasMesh ? { ...own, ports: [allPorts] } : own, other)),
-  )
+  // A mesh carries every port in its tunnel, and the rule for a name admits its lookup.
+  const hasOtherPorts = ({ server }: Access): boolean =>
+    assessment.inventory.mesh !== undefined || server.kind === 'name'
+  return offered
+    .map((own) => (hasOtherPorts(own) ? { ...own, ports: [allPorts] } : own))
+    .some((own) => denied.some((other) => accessMayOverlap(own, other)))
 }
 
 const deniedAccessIn = memoize((workspace: Workspace) => denialsOf(workspace).flatMap(accessIn))
