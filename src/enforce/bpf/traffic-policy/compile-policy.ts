@@ -82,21 +82,27 @@ function compileRules(
   problems: SpecProblem[],
   permitsIdleRules: boolean,
 ): readonly PolicyMatchEntry[] {
-  const entries: PolicyMatchEntry[] = []
-  for (const [index, rule] of rules.entries()) {
+  let total = 0
+  for (const [index, { name, match = {} }] of rules.entries()) {
     const path = `spec.rules[${index}]`
-    const own = compileRule(rule, index)
-    if (own.length === 0 && !permitsIdleRules) {
-      const message = `rule "${rule.name}" matches no packet: its networks, protocols and family exclude each other`
+    const count = countEntries(match)
+    if (count === 0 && !permitsIdleRules) {
+      const message = `rule "${name}" matches no packet: its networks, protocols and family exclude each other`
       problems.push({ path, message, hint: 'give it networks and protocols of one family, or delete it' })
     }
-    for (const entry of own) entries.push(entry)
-    if (entries.length > maxEntries && entries.length - own.length <= maxEntries) {
-      const message = `rule "${rule.name}" brings the policy to ${entries.length} compiled entries, but only ${maxEntries} fit`
+    if (total <= maxEntries && total + count > maxEntries) {
+      const message = `rule "${name}" brings the policy to ${total + count} compiled entries, but only ${maxEntries} fit`
       problems.push({ path, message, hint: 'shorten its lists: each combination of their items takes an entry' })
     }
+    total += count
   }
-  return entries
+  // One rule can have a million combinations, so a policy that does not fit is never expanded.
+  return total > maxEntries ? [] : rules.flatMap(compileRule)
+}
+
+function countEntries(match: TrafficMatch): number {
+  const { sourcePorts, destinationPorts, icmp = [] } = match
+  return headersOf(match).length * (icmp.length || rangesOf(sourcePorts).length * rangesOf(destinationPorts).length)
 }
 
 export function actionOf(action: TrafficRule['action']): Action {
@@ -104,6 +110,20 @@ export function actionOf(action: TrafficRule['action']): Action {
 }
 
 function compileRule({ action, match = {} }: TrafficRule, rule: number): readonly PolicyMatchEntry[] {
+  return headersOf(match).flatMap((header) =>
+    transportsOf(match).map((transport) => ({
+      ...header,
+      ...transport,
+      ...(match.paths !== undefined && match.paths.length > 0 && { paths: pathsOf(match.paths) }),
+      action: actionOf(action),
+      rule,
+    })),
+  )
+}
+
+type Header = Pick<PolicyMatchEntry, 'family' | 'protocol' | 'source' | 'destination'>
+
+function headersOf(match: TrafficMatch): readonly Header[] {
   const addresses = product(networksOf(match.sources), networksOf(match.destinations))
   return addresses.flatMap(([source, destination]) =>
     protocolsOf(match).flatMap((protocol) => {
@@ -111,14 +131,7 @@ function compileRule({ action, match = {} }: TrafficRule, rule: number): readonl
       const known = families.filter((family) => family !== undefined)
       // No packet matches CIDRs of two IP families, or ICMP of the other family.
       if (new Set(known).size > 1) return []
-      return transportsOf(match).map((transport) => ({
-        ...(known[0] !== undefined && { family: known[0] }),
-        ...withoutUndefined({ protocol, source, destination }),
-        ...transport,
-        ...(match.paths !== undefined && match.paths.length > 0 && { paths: pathsOf(match.paths) }),
-        action: actionOf(action),
-        rule,
-      }))
+      return withoutUndefined({ family: known[0], protocol, source, destination })
     }),
   )
 }

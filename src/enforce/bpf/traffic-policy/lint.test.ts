@@ -187,6 +187,17 @@ test('more than 256 compiled entries are an error that names the rule', () => {
   })
 })
 
+test('a policy with millions of combinations is refused by their number', () => {
+  const list = (text: (index: number) => string): string =>
+    Array.from({ length: 16 }, (_, at) => text(at + 1)).join(', ')
+  const [networks, ports] = [list((at) => `10.${at}.0.0/16`), list((at) => `{from: ${at}}`)]
+  const match = `{sources: [${networks}], destinations: [${networks}], protocols: [TCP], sourcePorts: [${ports}], destinationPorts: [${ports}]}`
+  const rules = Array.from({ length: 64 }, (_, at) => `{name: wide${at}, action: Allow, match: ${match}}`)
+  expect(lint(policy(rules.join('\n')))).toMatchObject([
+    { path: 'spec.rules[0]', message: expect.stringContaining('65536 compiled entries') },
+  ])
+})
+
 const annotatedPod = (name: string, spec = '', status = ''): string => `---
 apiVersion: v1
 kind: Pod
