@@ -2,18 +2,17 @@
 
 import { groupBy } from '#base/group-by'
 import { compareIp, type Family, type Ip, parseIp, printIp } from '#base/ip'
-import { memoize } from '#base/memoize'
+import { memoize, once } from '#base/memoize'
 import type { AddressRange } from '#network/policy/evaluate/address-segments'
 import { decideConnection } from '#network/policy/evaluate/decide-connection'
 import type { Endpoint, EndpointClass } from '#network/policy/evaluate/endpoint'
 import { isOnHost, isTerminated } from '#network/policy/evaluate/endpoint-facts'
 import { evaluateDirection } from '#network/policy/evaluate/evaluate-direction'
+import { groupPeers } from '#network/policy/evaluate/peer-groups'
 import { ownerOf } from '#network/policy/evaluate/pod-owner'
-import { decisionAt } from '#network/policy/evaluate/port-segments'
 import { portTableOf } from '#network/policy/evaluate/port-table'
 import { classOf, type PolicyIndex } from '#network/policy/evaluate/prepare-policies'
 import type { Decision, PolicyReason } from '#network/policy/evaluate/result'
-import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { mayHaveFamily } from '#network/policy/matrix/class-connections'
 import type { ServiceRoute } from '#network/policy/matrix/service-rows'
 import type { Direction } from '#network/policy/rules/policy-rule'
@@ -38,8 +37,11 @@ const locality = 'apart'
 
 /** Returns one client per workload and label set, skipping finished pods. */
 export function findClients(policyIndex: PolicyIndex, families: readonly Family[]): readonly SampleClient[] {
-  const outside = families.flatMap((family) => addressClients(policyIndex)[family])
-  return [...podClients(policyIndex), ...proxyClients(policyIndex), ...outside]
+  return [...podClients(policyIndex), ...otherClients(policyIndex, families)]
+}
+
+function otherClients(policyIndex: PolicyIndex, families: readonly Family[]): readonly SampleClient[] {
+  return [...proxyClients(policyIndex), ...families.flatMap((family) => addressClients(policyIndex)[family])]
 }
 
 /** The connections of Cilium's Ingress and Gateway proxy have the identity `ingress`. */
@@ -98,23 +100,50 @@ export function sampleClients(
     )
   const mayReach = (client: SampleClient): boolean => reach(client) !== 'none'
   const neighbors = clientsByNamespace(policyIndex).get(namespaceOf(backends[0]?.endpoint)) ?? []
-  // Without any ingress rule, all pods on the pod network get the same decision, so one stands for the others.
-  const peer = podClients(policyIndex).find(({ endpoint }) => !isOnHost(endpoint))?.endpoint
-  const isClosed = distinct.every(([{ endpoint, family, port }]) => {
-    const subject = classOf(policyIndex, endpoint, family)
-    if (peer === undefined || policiesSelecting(policyIndex, 'ingress', subject).rules.length > 0) return false
-    const table = portTableOf(policyIndex, 'ingress', { subject, peer: classOf(policyIndex, peer, family), locality })
-    return decisionAt(table.protocols[protocol], port) === 'denied'
-  })
-  const others = (): readonly SampleClient[] =>
-    isClosed
-      ? [...hostClients(policyIndex), ...families.flatMap((family) => addressClients(policyIndex)[family])]
-      : findClients(policyIndex, families)
+  const others = (): readonly SampleClient[] => {
+    const named = distinct.map(([{ endpoint, family }]) => namedClients(policyIndex, { endpoint, family }, protocol))
+    return named.includes(undefined)
+      ? findClients(policyIndex, families)
+      : [
+          ...named.flatMap((clients) => clients ?? []),
+          ...hostClients(policyIndex),
+          ...otherClients(policyIndex, families),
+        ]
+  }
   if (!neighbors.some(mayReach) && !others().some(mayReach)) {
     return [...neighbors.slice(0, 3), ...families.flatMap((family) => addressClients(policyIndex)[family].slice(0, 1))]
   }
   return distinct.length === 1 ? [] : findClients(policyIndex, families).filter((client) => reach(client) === 'some')
 }
+
+/** Returns the pods that the ingress rules of a backend select. It is undefined if any other pod may pass on some port. */
+function namedClients(
+  policyIndex: PolicyIndex,
+  { endpoint, family }: { readonly endpoint: Endpoint; readonly family: Family },
+  protocol: ServiceRoute['protocol'],
+): readonly SampleClient[] | undefined {
+  const { unmatched, matchedBy } = clientGroups(policyIndex)[family]()
+  const subject = classOf(policyIndex, endpoint, family)
+  const matched = matchedBy({ classes: [subject] }, 'ingress')
+  // All pods of a group that no selector matches get the same decision, so one stands for the others.
+  const isShutOut = [...unmatched.values()].every((group) => {
+    const [peer] = group.find((pod) => !matched.has(pod))?.classes ?? []
+    const table = peer && portTableOf(policyIndex, 'ingress', { subject, peer, locality })
+    return (table?.protocols[protocol].decisions ?? []).every((decision) => decision === 'denied')
+  })
+  return isShutOut ? [...matched.keys()].map(({ client }) => client) : undefined
+}
+
+const clientGroups = memoize((policyIndex: PolicyIndex) => {
+  const groupsIn = (family: Family) => {
+    const clients = podClients(policyIndex).filter(({ endpoint }) => !isOnHost(endpoint))
+    return groupPeers(
+      [policyIndex],
+      clients.map((client) => ({ client, classes: [classOf(policyIndex, client.endpoint, family)] })),
+    )
+  }
+  return { ipv4: once(() => groupsIn('ipv4')), ipv6: once(() => groupsIn('ipv6')) }
+})
 
 const podClients = memoize((policyIndex: PolicyIndex): readonly SampleClient[] => {
   const found = new Map<string, SampleClient>()

@@ -137,12 +137,12 @@ export const unfilteredIpv4EgressOf = memoize((cluster: Cluster): Unfiltered | u
 })
 
 /** The namespaces in which only some pods pass an agent. */
-export function partlyUnfilteredPodsOf(cluster: Cluster): readonly Unfiltered[] {
+export const partlyUnfilteredPodsOf = memoize((cluster: Cluster): readonly Unfiltered[] => {
   const hasPolicy = new Set([...cluster.networkPolicies.values()].map(({ meta }) => meta.namespace))
   return [...unfilteredPodsOf(cluster)].flatMap(([namespace, one]) =>
     one.answer === 'unknown' && hasPolicy.has(namespace) ? one : [],
   )
-}
+})
 
 /** The settings that let a part of the traffic pass policies that are otherwise enforced. */
 export function partlyUnfilteredOf(cluster: Cluster): readonly Unfiltered[] {
