@@ -232,6 +232,15 @@ test('a finding in several copies of a manifest is reported once', async () => {
   ])
 })
 
+test('a target port that only some of the selected pods declare asks for a narrower selector', async () => {
+  const withPort = (port: number): string =>
+    web.replace('[{name: web}]', `[{name: web, ports: [{containerPort: ${port}}]}]`)
+  const other = withPort(81).replace('name: web', 'name: other')
+  const service = object('v1', 'Service', 'web', '{selector: {app: web}, ports: [{port: 80}]}')
+  const { findings } = await checkAdded({ 'a.yaml': withPort(80) + other + service })
+  expect(findings.find(({ code }) => code === 'explain.target-port-undeclared').hint).toMatch(/^narrow the selector/)
+})
+
 test.each([
   ['one undeclared target port is a warning', '{name: a, port: 81}', ['explain.target-port-undeclared']],
   ['several undeclared target ports are only notes', '{name: a, port: 81}, {name: b, port: 82}', []],

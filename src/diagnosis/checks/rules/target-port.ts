@@ -23,9 +23,13 @@ export function targetPortHint(
   const old = base?.cluster.services
     .get(keyOf(service.meta))
     ?.ports.find((one) => one.port === port.port && one.protocol === port.protocol)
+  const isTarget = (one: ContainerPort): boolean =>
+    one.containerPort === port.targetPort && one.protocol === port.protocol
   const otherwise = `or declare containerPort ${port.targetPort} if the program listens on it`
   if (old !== undefined && old.targetPort !== port.targetPort)
     return `restore targetPort ${old.targetPort}, ${otherwise}`
+  // Another targetPort would break the pods that have this one.
+  if (pods.some(({ containers }) => containers.some(({ ports }) => ports.some(isTarget)))) return undefined
   const unserved = unservedPorts(cluster, service).filter(({ protocol }) => protocol === port.protocol)
   const [only, ...others] = new Set(unserved.map(({ containerPort }) => containerPort))
   return only !== undefined && others.length === 0 && pods.every(isFromManifest)

@@ -169,6 +169,12 @@ function undeclaredPort({ service }: ServiceView, live: readonly Pod[], at: numb
   )
   if (wrong.length === 0) return []
   const ports = [...new Set(wrong.flatMap(portsOf))].sort(compareText)
+  const right = declares.filter((pod) => !wrong.includes(pod))
+  // Another targetPort would break the pods that work.
+  const hint =
+    right.length > 0
+      ? `narrow the selector to ${joinWithLimit(namePods(right), 3)}, which ${right.length === 1 ? 'has' : 'have'} that port, or change the labels of the other pods`
+      : `set targetPort to the port that the program listens on (${listeners[port.protocol] ?? 'ss -ln'} in the pod)`
   return [
     explainFinding('explain.target-port-undeclared', {
       about: service.meta,
@@ -178,7 +184,7 @@ function undeclaredPort({ service }: ServiceView, live: readonly Pod[], at: numb
         5,
       )}: connections are refused if nothing listens on it`,
       evidence: [`declared: ${joinWithLimit(ports)}`],
-      hint: `set targetPort to the port that the program listens on (${listeners[port.protocol] ?? 'ss -ln'} in the pod)`,
+      hint,
     }),
   ]
 }
