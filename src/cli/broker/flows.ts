@@ -12,9 +12,8 @@ import type { FlowTarget } from '#wire/flow-target-record'
 import type { CommandContext, ExitCode } from '../command'
 import { followFlows, readFlows } from '../input/read-flows'
 import { type Io, terminalStyle, wrapProse } from '../io'
-import { addContextOptions } from '../options'
 import { isDataFormat, outputOption, printData } from '../output'
-import { addBrokerOptions, type BrokerClient, type BrokerFlags, openBrokerClient } from './broker-client'
+import { addBrokerOrContextOptions, type BrokerClient, type BrokerFlags, openBrokerClient } from './broker-client'
 import { printConnections } from './print-connections'
 import { createDuplicateFlowDetector, createFlowTablePrinter } from './print-flows'
 import { readFlowTarget, requireKnownNames } from './read-flow-target'
@@ -44,7 +43,7 @@ export function addFlows(program: Command, { io, end }: CommandContext): void {
     .option('--until <time>', 'Only flows first seen before this time')
     .option('--limit <number>', 'Maximum number of rows, newest first', asLimit, 50)
     .option('-f, --follow', 'Stream new flows until interrupted')
-  addContextOptions(addBrokerOptions(command))
+  addBrokerOrContextOptions(command)
     .addOption(outputOption(['wide'], 'Output format; json prints one flow per line'))
     .action(async (target: string | undefined, flags: FlowsFlags) => {
       end(await runFlows(io, flags, target))

@@ -12,9 +12,8 @@ import { AddressRecord, OwnershipRecord, ownerName, PodOwnerRecord } from '#wire
 import { listPageSchema } from '#wire/schema-parts'
 import type { CommandContext, ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
-import { addContextOptions } from '../options'
 import { isDataFormat, outputOption, printData } from '../output'
-import { addBrokerOptions, type BrokerClient, type BrokerFlags, openBrokerClient } from './broker-client'
+import { addBrokerOrContextOptions, type BrokerClient, type BrokerFlags, openBrokerClient } from './broker-client'
 
 type WhoFlags = BrokerFlags & { readonly at?: string; readonly output: 'text' | 'wide' | 'json' | 'yaml' }
 
@@ -24,7 +23,7 @@ export function addWho(program: Command, { io, end }: CommandContext): void {
     .description('Show which pod, node or Service had an IP at a given time')
     .argument('<IP[:PORT[/PROTOCOL]]>', 'IP address; add the destination port to look up a NodePort')
     .option('--at <time>', '2026-07-23T10:00:00Z, any offset, or an age such as 15m (default: now)')
-  addContextOptions(addBrokerOptions(command))
+  addBrokerOrContextOptions(command)
     .addOption(outputOption(['wide'], 'Output format; wide adds the ownership history'))
     .action(async (ip: string, flags: WhoFlags) => {
       end(await runWho(io, ip, flags))
