@@ -137,6 +137,17 @@ describe('with a directory for each namespace', () => {
     expect(summary.patterns.guarantees).toMatchObject([{ pattern: never, status: 'violated' }])
   })
 
+  test('the library states a guarantee only with never', async () => {
+    const { read, files } = await inDirectories()
+    const input = (name: string) => [{ name, text: read(name) }]
+    const review = (more) =>
+      analyze({ manifests: input('cluster.yaml') }).review({ files: files(), flows: input('flows.jsonl'), ...more })
+    expect(() => review({ deny: [never] })).toThrow(/deny takes the id of an item/)
+    expect(review({ never: [never] }).changed.map(({ text }) => text)).toContainEqual(
+      expect.stringContaining(`never ${never}`),
+    )
+  })
+
   test('a misnamed decisions file has one warning', async () => {
     const { write, print } = await inDirectories()
     write('policies/portolan_decisions.txt', `deny ${never}\n`)
