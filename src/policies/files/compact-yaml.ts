@@ -12,7 +12,7 @@ import type { CommentedPolicy, CommentedRule } from '#policies/rules/policy-text
 const maxLength = 110
 // kubectl reads `on` and `no` as booleans.
 const yamlOptions = { version: '1.1', aliasDuplicateObjects: false } as const
-const peerList = /^(?:from|to)(?:Endpoints)?$/
+export const peerList = /^(?:from|to)(?:Endpoints)?$/
 
 /** A short collection at `depth` or below takes one line. At depth 0, every collection does. */
 export function printCompact(value: unknown, depth: number, style: ToStringOptions = {}): string {
@@ -52,7 +52,9 @@ function fitsOneLine(json: string, hasKey: boolean): boolean {
 
 /** Prints as `printCompact` does, but only once what many policies have, such as the rule for DNS. */
 export function printCompactOnce(value: object, depth: number): string {
-  return hasComments(value) ? printCompact(value, depth) : printFromJson(JSON.stringify([value, depth]))
+  if (!hasComments(value)) return printFromJson(JSON.stringify([value, depth]))
+  // The library gives the comment after a block a line of its own.
+  return printCompact(value, depth).replaceAll(/\n +(# rule [\da-f]+)$/gm, ' $1')
 }
 
 const printFromJson = cacheRecent(1000, (json: string) => printCompact(...(JSON.parse(json) as [object, number])))
@@ -100,8 +102,11 @@ function splitPorts(ports: readonly object[]): readonly (readonly object[])[] {
   )
 }
 
-/** The pods on one port share a rule, each with its comment. With a second port, one peer could not lose only that. */
-export function joinPeers(rules: readonly CommentedRule[]): readonly CommentedRule[] {
+/**
+ * The pods on one port share a rule, each with its comment. With a second port, one peer could not lose only that.
+ * Each such peer gets the mark of its former rule, so that a further peer changes no line of the others.
+ */
+export function joinPeers(rules: readonly CommentedRule[], markOf: (rule: object) => string): readonly CommentedRule[] {
   const keyOf = ({ rule }: CommentedRule): unknown => {
     const [[key, peers] = [''], ...rest] = Object.entries(rule)
     const isPlain = peerList.test(key) && peers.length === 1 && !('ipBlock' in peers[0])
@@ -113,6 +118,7 @@ export function joinPeers(rules: readonly CommentedRule[]): readonly CommentedRu
     const peers = [first, ...others].map(({ comments, rule }) =>
       Object.assign(new Document(undefined, yamlOptions).createNode(Object.values(rule)[0][0], yamlOptions), {
         commentBefore: comments.map((line) => ` ${escapeControlCharacters(line)}`).join('\n'),
+        comment: ` rule ${markOf(rule)}`,
       }),
     )
     return { comments: [], rule: { ...first.rule, [key]: peers } }

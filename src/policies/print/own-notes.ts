@@ -15,9 +15,12 @@ import { isCompiledComment, sourceComment } from './rule-comments'
 /** True if a policy without rules has a comment, a label or an annotation that Portolan does not write. */
 export function hasNotes(document: string): boolean {
   const { labels, annotations } = recordOf(recordOf(parseNode(document)?.toJSON()).metadata)
-  const isOwnKey = (key: string): boolean => key.startsWith('portolan.dev/') || key === 'app.kubernetes.io/managed-by'
   const keys = [labels, annotations].flatMap((map) => Object.keys(recordOf(map)))
   return !keys.every(isOwnKey) || !commentsIn(document).every(isOfPrinter)
+}
+
+export function isOwnKey(key: string): boolean {
+  return key.startsWith('portolan.dev/') || key === 'app.kubernetes.io/managed-by'
 }
 
 function commentsIn(text: string): readonly string[] {
@@ -25,7 +28,7 @@ function commentsIn(text: string): readonly string[] {
 }
 
 function isOfPrinter(comment: string): boolean {
-  return /^rule [\da-f]{4}$/.test(comment) || comment === emptyRuleComment || comment === sourceComment
+  return /^rule [\da-f]+$/.test(comment) || comment === emptyRuleComment || comment === sourceComment
 }
 
 /** Returns the files in which a write has dropped a person's comment, because it has printed their `spec` anew. */

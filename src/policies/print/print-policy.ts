@@ -7,10 +7,10 @@ import type { SelectedPods } from '#policies/access/access'
 import { peerSideOf } from '#policies/access/access'
 import { printAccess, printAccessEnd } from '#policies/access/access-text'
 import type { CompiledRule } from '#policies/compile/compiled-rule'
-import { joinPeers, printCompactOnce, withoutRepetition } from '#policies/files/compact-yaml'
+import { printCompactOnce, withoutRepetition } from '#policies/files/compact-yaml'
 import { wrapComments } from '#policies/files/wrapped-comments'
 import { policyTypeOf } from '#policies/reconcile/edit-policy'
-import { withDigest } from '#policies/reconcile/rule-digest'
+import { withDigests } from '#policies/reconcile/rule-digest'
 import type { PrintedKind } from '#policies/reconcile/target'
 import type { CommentedPolicy, CommentedRule } from '#policies/rules/policy-text'
 import { printPolicy } from '#policies/rules/policy-text'
@@ -41,8 +41,8 @@ export function printOwnPolicy(content: PolicyContent, head: Pick<CommentedPolic
       ...Object.fromEntries(Object.entries(spec).filter(([key]) => key.endsWith('Selector'))),
       ...(hasPolicyTypes && { policyTypes: closed.map((one) => policyTypeOf[one]) }),
     },
-    ...(ingress && closed.includes('ingress') && { ingress: joinPeers(ingress).map(withDigest) }),
-    ...(egress && closed.includes('egress') && { egress: joinPeers(egress).map(withDigest) }),
+    ...(ingress && closed.includes('ingress') && { ingress: withDigests(ingress) }),
+    ...(egress && closed.includes('egress') && { egress: withDigests(egress) }),
   }
   return wrapComments(withoutActions(printPolicy(policy, printCompactOnce)))
 }

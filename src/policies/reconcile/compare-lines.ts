@@ -122,7 +122,8 @@ function findStale(
       const named = marks.flatMap(({ id }) => permitsById.get(`${id} ${rule.direction}`) ?? [])
       // Without digests, only a comment that names a deleted line shows that the rule was compiled.
       if (printed === undefined) return marks.length > 0 && named.length === 0
-      return printed.has(rule.source.rulePath) && !isCopied(rule, named)
+      const { rulePath, peerPath } = rule.source
+      return (printed.has(rulePath) || printed.has(peerPath)) && !isCopied(rule, named)
     }
     return own.map((rule) => ({ rule, marks: marksOf.get(rule.source) ?? [] })).filter(isStale)
   })
