@@ -3,7 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Instant, microsPerSecond, printInstant } from '#flows/instant'
 import type { Cluster } from '#objects/model/cluster'
-import { countPolicies, decisionsAnnotation, policyMapsOf } from '#objects/model/policy-kinds'
+import { countPolicies, policyMapsOf } from '#objects/model/policy-kinds'
+import { writtenCopyOf } from '#policies/store/copy-parts'
 import { trialPoliciesOf } from '#policies/trial/list-trials'
 import type { ObjectFeed, ObjectSnapshot } from '#sources/object-feed'
 import type { AppliedReview, WantedEvent } from '#wire/applied-record'
@@ -179,7 +180,7 @@ export function followApplied(broker: Broker, objects: ObjectFeed, limits: Analy
 
 function isWatched(cluster: Cluster): boolean {
   const hasDecisions = policyMapsOf(cluster).some((map) =>
-    [...map.values()].some(({ meta }) => decisionsAnnotation in meta.annotations),
+    [...map.values()].some(({ meta }) => writtenCopyOf(meta) !== ''),
   )
   return hasDecisions || trialPoliciesOf(cluster).size > 0
 }

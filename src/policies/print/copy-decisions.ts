@@ -18,6 +18,7 @@ import { defaultDenyLabel, defaultDenyName } from '#policies/reconcile/own-polic
 import type { PodInventory } from '#policies/record/select-pods'
 import { closedCluster } from '#policies/store/closed-cluster'
 import { connectsTo, hasEndIn, maxCopyBytes } from '#policies/store/copied-decisions'
+import { printCopyParts, writtenCopyOf } from '#policies/store/copy-parts'
 import { homeFileOf, parseDecisionsOf } from '#policies/store/decision-store'
 import type { Decision, Decisions, Denial } from '#policies/store/decisions'
 import { printDecision, printGroupLine, printPatternDecision, printWait } from '#policies/store/decisions-text'
@@ -167,7 +168,7 @@ function fitLines(required: readonly string[], others: readonly string[]): Copy 
   const isDenial = (line: string): boolean => line.startsWith('deny ')
   const [first, denials] = [escaped(required), escaped(others.filter(isDenial))]
   const rest = [...denials, ...escaped(others.filter((line) => !isDenial(line)))]
-  let room = maxCopyBytes - utf8ToBytes(first.join('')).length
+  let room = maxCopyBytes - utf8ToBytes(printCopyParts(first.join(''))).length
   if (room < 0)
     return { text: '', omitted: first.length + rest.length, lacksDenial: [...first, ...denials].some(isDenial) }
   const fitting = rest.filter((line) => {
@@ -202,7 +203,8 @@ export function carrierOf({ cluster }: Pick<ParsedFiles, 'cluster'>, namespace: 
     own.find(
       ({ name, labels }) => labels[defaultDenyLabel] === 'true' && name.includes(`${defaultDenyName}-${direction}`),
     )
-  return own.find(({ annotations }) => decisionsAnnotation in annotations) ?? named('ingress') ?? named('egress')
+  const annotated = own.filter(({ annotations }) => decisionsAnnotation in annotations)
+  return annotated.find((meta) => writtenCopyOf(meta) !== '') ?? annotated[0] ?? named('ingress') ?? named('egress')
 }
 
 const metasByNamespace = memoize(({ networkPolicies, ciliumPolicies }: Cluster) =>
@@ -212,7 +214,7 @@ const metasByNamespace = memoize(({ networkPolicies, ciliumPolicies }: Cluster) 
   ),
 )
 
-/** A merge that keeps both sides of a conflict can change the order of the lines, and repeat one. */
+/** The annotation has its own order, and a merge can repeat a line. */
 export function hasSameLines(first: string, second: string): boolean {
   const linesOf = (copy: string): string => [...new Set(copy.trim().split('\n'))].sort().join('\n')
   return linesOf(first) === linesOf(second)

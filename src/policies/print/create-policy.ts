@@ -22,6 +22,8 @@ import {
 import type { PrintedKind, ReconcileTarget } from '#policies/reconcile/target'
 import { maxNameLength, maxNameLengthOnEks, policyName, shortenName } from '#policies/record/policy-name'
 import { anyValue, labelsText } from '#policies/record/required-labels'
+import { printCopyParts } from '#policies/store/copy-parts'
+import { carrierOf } from './copy-decisions'
 import { packNames } from './pack-names'
 import { withPlainLabels } from './print-order'
 import type { PolicyContent } from './print-policy'
@@ -33,6 +35,8 @@ type NewPolicy = Pick<PolicyContent, 'kind' | 'subject' | 'rules' | 'closed'> & 
   readonly name: string
   readonly header?: readonly string[]
   readonly annotations?: Readonly<Record<string, string>>
+  /** Set if it will get the copy of the decisions. */
+  readonly isCarrier?: boolean
 }
 
 /** The name sorts last for kubectl and Kustomize, and the wave for Argo CD, so the allow rules are in place before. */
@@ -55,6 +59,7 @@ export function createDefaultDeny(
       `Denies all ${direction} of the namespace that no other policy allows${direction === 'egress' ? ', except DNS' : ''}.`,
     ],
     annotations: { [syncWaveAnnotation]: wave },
+    isCarrier: direction === 'ingress' && carrierOf(view.parsed, view.namespace) === undefined,
   })
 }
 
@@ -132,6 +137,7 @@ function createPolicy(view: ReconcileTarget, edits: Edits, policy: NewPolicy): v
     { header: [sourceComment, ...header], metadata },
   )
   // The copy of the decisions needs a block. With one form from the start, a merge never has the key twice.
-  const asBlock = syncWaveAnnotation in annotations && setAnnotation(text, [], decisionsAnnotation, undefined)
+  const copy = policy.isCarrier ? printCopyParts('') : undefined
+  const asBlock = syncWaveAnnotation in annotations && setAnnotation(text, [], decisionsAnnotation, copy)
   edits.set(fileOf(name), [asBlock || text])
 }

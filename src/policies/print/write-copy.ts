@@ -8,8 +8,9 @@ import { setAnnotation } from '#policies/files/edit-yaml'
 import type { Edits } from '#policies/reconcile/edit-policy'
 import { editPolicy } from '#policies/reconcile/edit-policy'
 import type { PolicyFolder } from '#policies/reconcile/target'
+import { printCopyParts } from '#policies/store/copy-parts'
 
-/** Returns false if the text of the carrier cannot be edited. An empty copy deletes the annotation. */
+/** Returns false if the text of the carrier cannot be edited. */
 export function writeCopy(
   view: Pick<PolicyFolder, 'files' | 'parsed'>,
   edits: Edits,
@@ -19,6 +20,6 @@ export function writeCopy(
   // The other cluster would get the decisions of this one.
   if (view.parsed.shared.has(printRef(refOf(carrier)))) return false
   return editPolicy(view, edits, refOf(carrier), (text, root) =>
-    setAnnotation(text, root, decisionsAnnotation, copy || undefined),
+    setAnnotation(text, root, decisionsAnnotation, printCopyParts(copy)),
   )
 }

@@ -29,6 +29,7 @@ import { editedSince } from '#policies/reconcile/edited-since'
 import { type Choices, reasonsOf } from '#policies/review/decide/choose-items'
 import { closedCluster } from '#policies/store/closed-cluster'
 import { copiesOf, maxCopyBytes } from '#policies/store/copied-decisions'
+import { writtenCopyOf } from '#policies/store/copy-parts'
 import { type Denial, isReviewFile } from '#policies/store/decisions'
 import { parseDecisions } from '#policies/store/decisions-text'
 import { decisionsOfWorkspace } from '#policies/store/join-decisions'
@@ -103,7 +104,7 @@ function copyStateOf(assessment: ClusterAssessment, namespace: string): CopyStat
   const input = assessment.workspace.get(namespace)
   const carrier = input && carrierOf(parseInput(namespace, input), namespace)
   if (input === undefined || carrier === undefined) return undefined
-  const written = carrier.annotations[decisionsAnnotation] ?? ''
+  const written = writtenCopyOf(carrier)
   const copy = wantedCopyOf(copyingOf(assessment), namespace, input, written)
   return { namespace, carrier, written, wanted: copy.text, copy }
 }
@@ -142,9 +143,7 @@ export function unappliedCopyOf(applied: Cluster, parsed: ParsedFiles, namespace
   const carrier = carrierOf(parsed, namespace)
   const inCluster = carrier && appliedCarrierOf(applied, carrier)
   if (carrier === undefined || inCluster === undefined) return []
-  return inCluster.annotations[decisionsAnnotation] === carrier.annotations[decisionsAnnotation]
-    ? []
-    : [printRef(refOf(carrier))]
+  return writtenCopyOf(inCluster) === writtenCopyOf(carrier) ? [] : [printRef(refOf(carrier))]
 }
 
 /** Warns of a copy that the cluster ignores, and of decisions that do not fit into one. */

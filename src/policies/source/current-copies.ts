@@ -1,11 +1,11 @@
 /** Keeps the copy of the decisions, in the annotation of each default deny, equal to the files. */
 
 import type { Meta } from '#objects/model/meta'
-import { decisionsAnnotation } from '#objects/model/policy-kinds'
 import { carrierOf, hasSameLines, rejectOverfullCopy, wantedCopyOf } from '#policies/print/copy-decisions'
 import { writeCopy } from '#policies/print/write-copy'
 import { editPolicies } from '#policies/reconcile/edit-workspace'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
+import { writtenCopyOf } from '#policies/store/copy-parts'
 import type { Workspace } from '#policies/store/workspace'
 import { parseInput } from '#policies/store/workspace'
 import type { LineWarning } from './lines-report'
@@ -39,7 +39,7 @@ function outdatedCopiesOf(
       const input = workspace.get(namespace)
       const carrier = input && carrierOf(parseInput(namespace, input), namespace)
       if (input === undefined || carrier === undefined) return []
-      const written = carrier.annotations[decisionsAnnotation] ?? ''
+      const written = writtenCopyOf(carrier)
       const copy = wantedCopyOf(copying, namespace, input, written)
       rejectOverfullCopy(namespace, copy)
       const { text } = copy

@@ -13,6 +13,7 @@ import { refOf } from '#objects/model/meta'
 import { decisionsAnnotation } from '#objects/model/policy-kinds'
 import type { Pattern } from '#policies/patterns/pattern'
 import { podEndsOf, printPattern } from '#policies/patterns/pattern'
+import { writtenCopyOf } from './copy-parts'
 import type { DecidedConnection, Decisions } from './decisions'
 import { noDecisions } from './decisions'
 import { parseDecisions } from './decisions-text'
@@ -42,7 +43,7 @@ function isTooLargeForCopy(text: string): boolean {
 export const copiesOf = memoize(({ networkPolicies, ciliumPolicies }: Cluster): ReadonlyMap<string, DecisionsCopy> => {
   const carriers = [...networkPolicies.values(), ...ciliumPolicies.values()]
     .map(({ meta }) => meta)
-    .filter(({ namespace, annotations }) => namespace !== '' && decisionsAnnotation in annotations)
+    .filter((meta) => meta.namespace !== '' && writtenCopyOf(meta) !== '')
   return new Map(
     [...groupBy(carriers, ({ namespace }) => namespace)].map(([namespace, own]) => [namespace, parseCopy(own)]),
   )

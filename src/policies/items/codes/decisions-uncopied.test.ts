@@ -26,7 +26,7 @@ test('one choice writes the missing copies, and the status stays the same', asyn
   expect(annotationsIn(root, 'data')).toEqual({
     'argocd.argoproj.io/sync-wave': '1',
     'portolan.dev/decisions': expect.stringContaining(
-      'deny ed1a2e86 sandbox/export → data/pg:5432\ndeny sandbox/* -> data/*\n',
+      'deny sandbox/* -> data/*\ndeny ed1a2e86 sandbox/export → data/pg:5432\n',
     ),
   })
   const after = await review('--fail-on', 'unapplied')
