@@ -69,7 +69,7 @@ describe('the conflict of two branches in a policy', () => {
     expect(await ours.review()).toMatchObject({
       code: 2,
       err: expect.stringMatching(
-        /git checkout --ours -- \S+db-statefulset\S+ && portolan policy compile \S+policies$/m,
+        /db-statefulset\S+ has an unresolved merge conflict\n.*\n +portolan policy compile \S+policies$/m,
       ),
     })
   })
@@ -110,7 +110,7 @@ test('the first decision only adds lines to the default deny, so that both sides
   const before = defaultDeny()
   await review('--deny', 'b1aaefc1')
   const added = defaultDeny().filter((line) => !before.includes(line))
-  expect(added.join('\n')).toMatch(/portolan.dev\/decisions/)
+  expect(added.join('\n')).toMatch(/^ +deny b1aaefc1 .*$/)
   expect(defaultDeny().filter((line) => !added.includes(line))).toEqual(before)
 })
 

@@ -320,10 +320,10 @@ test('a direction that is typed as open is refused while its default deny exists
   expect(await shop.compile()).toMatchObject({ code: 2, err: expect.stringContaining('still deny that by default') })
 })
 
-test('a merge conflict in a policy names the commands that repair it', async () => {
+test('a merge conflict that Git no longer lists names the commands that repair it', async () => {
   const shop = await closedSource()
   shop.edit(ofDb, (text) => `<<<<<<< HEAD\n${text}=======\n${text}>>>>>>> theirs\n`)
-  expect((await shop.compile()).err).toMatch(/git checkout --ours -- \S+ && portolan policy compile/)
+  expect((await shop.compile()).err).toMatch(/portolan policy compile \S+\n.*git checkout --merge/)
 })
 
 describe('a denial', () => {
@@ -375,7 +375,9 @@ test('a label that changes in one file is a conflict, until the file of the othe
   })
   shop.edit(ofShop, relabel)
   expect((await shop.compile()).code).toBe(0)
-  expect((await shop.compile('--from', './cluster.yaml')).out).toMatch(/^NOT READY.*app=gateway/s)
+  expect((await shop.compile('--from', './cluster.yaml')).out).toMatch(
+    /^OK.*\+ workload pay\/gateway Deployment app=gateway/s,
+  )
 })
 
 describe('beside a group and a handwritten rule at the other end', () => {

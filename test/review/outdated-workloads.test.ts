@@ -43,8 +43,7 @@ describe.each(['app: postgres', 'name: db'])('after a workload gets the labels %
       out: expect.stringMatching(new RegExp(`^NOT READY.*Warning.*${line}`, 's')),
     })
     expect((await shop.policy('print')).out).toBe('')
-    shop.write(access, `${shop.read(access)}${line}\n`)
-    expect((await shop.policy('compile')).code).toBe(0)
+    expect(await shop.policy('compile')).toMatchObject({ code: 0, out: expect.stringContaining(`+ ${line}`) })
     expect(await shop.statuses()).toEqual([0, 0])
   })
 

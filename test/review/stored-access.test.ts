@@ -251,7 +251,7 @@ test('the decisions of two branches about different clients merge', async () => 
 test.each([
   ['a newer format', (text) => text.replace('format 3', 'format 4'), /has format 4, .* upgrade Portolan/],
   ['an unknown line', (text) => `${text}permit everything\n`, /portolan-access.txt:\d+: expected allow, deny or wait/],
-  ['a merge conflict', (text) => `${text}<<<<<<< HEAD\n`, /merge conflict; keep the lines of both sides/],
+  ['a merge conflict', (text) => `${text}<<<<<<< HEAD\n`, /merge conflict\n.*portolan policy compile resolves it/],
 ])('a file with %s is refused, and stays as it is', async (_, change, message) => {
   const { review, edit, read } = await closedShop()
   edit(access, change)

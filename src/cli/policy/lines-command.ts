@@ -27,15 +27,23 @@ import type { LinesAction } from '#policies/words/lay-out-lines'
 
 export type LinesCommand = (workspace: Workspace, setting: LinesSetting) => LinesOutcome
 
+export type ChoiceFlags = { readonly reason?: string; readonly for?: readonly string[] }
+
 /** It throws for a mistake in the arguments. */
-export function commandOfAction(action: LinesAction, reason: string | undefined): LinesCommand {
+export function commandOfAction(action: LinesAction, { reason, for: names }: ChoiceFlags): LinesCommand {
   switch (action.kind) {
     case 'allow':
     case 'block': {
       const pattern = parseConnectionOf(action.kind, action.connection)
       if (action.kind === 'allow' && pattern.ports === undefined)
         throw badArgument(`${action.connection[1]} needs its port; add :PORT, or ':*' for all`)
-      const choice = { verb: action.kind === 'allow' ? 'allow' : 'deny', pattern, reason: reason || undefined } as const
+      const verb = action.kind === 'allow' ? 'allow' : 'deny'
+      const choice = {
+        verb,
+        pattern,
+        reason: reason || undefined,
+        names: names?.map((name) => parseName(name, pattern)),
+      } as const
       if (action.kind === 'block') return (workspace, setting) => blockConnection(workspace, choice, setting)
       const isIneffective = (conflict: ConnectionConflict): boolean =>
         conflict.kind === 'way-fails' || (conflict.kind === 'wrong-end' && conflict.verb === 'allow')
@@ -77,6 +85,14 @@ export function namespacesOfAction(action: LinesAction): readonly string[] | und
   if (!('connection' in action)) return undefined
   const pattern = undefinedOnError(() => parseConnectionOf(action.kind, action.connection))
   return pattern && podEndsOf(pattern).map(({ namespace }) => namespace)
+}
+
+function parseName(text: string, { server }: Pattern): string {
+  if (server.kind !== 'internet' && server.kind !== 'range')
+    throw badArgument('--for needs internet or a range of addresses as the server')
+  const end = parsePatternEnd(text, 'server', '--for')
+  if (end.kind === 'name') return end.name
+  throw badArgument(`--for needs a DNS name, as in api.example.org, and has ${text}`)
 }
 
 function parseConnectionOf(command: string, connection: TypedConnection): Pattern {

@@ -114,6 +114,12 @@ function addConnectionCommand(command: Command, kind: 'allow' | 'block', { io, e
     .argument(kind === 'allow' ? '<SERVER:PORT>' : '<SERVER[:PORT]>', 'Such as shop/api:8080')
     .argument('[DIR]', directoryHelp, '.')
     .option('--reason <text>', 'Store this reason in the line', asText)
+  if (kind === 'allow')
+    command.option(
+      '--for <name>',
+      'Declare that SERVER has the addresses of this DNS name; may repeat',
+      repeatableOption(asText),
+    )
   addInputOptions(command).action(async (client: string, server: string, directory: string, flags: LinesFlags) => {
     const { runLines } = await import('./run-lines')
     end(await runLines(io, directory, flags, { kind, connection: [client, server] }))

@@ -22,6 +22,7 @@ import type { Workspace } from '#policies/store/workspace'
 import { storeOf } from '#policies/store/workspace'
 import type { LinesLayout } from '#policies/words/lay-out-lines'
 import { layOutLines } from '#policies/words/lay-out-lines'
+import { layOutMergeProblems } from '#policies/words/lay-out-merge'
 import { writeTerminal } from '#policies/words/write-terminal'
 import { planEdits } from '#sources/apply/plan-edits'
 import { isFile } from '#sources/optional-files'
@@ -34,6 +35,7 @@ import { restoredSelectorsOf } from '#sources/policies/cluster/restore-selectors
 import { guardsOnlyDecisions } from '#sources/policies/code-owners'
 import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import type { OpenOptions, PolicyStore } from '#sources/policies/open-policies'
+import { resolveMerge } from '#sources/policies/resolve-merge'
 import { writeFiles } from '#sources/policy-directory'
 import { relative } from '#system/paths'
 import type { ExitCode } from '../command'
@@ -42,13 +44,13 @@ import type { Io } from '../io'
 import { isDataFormat, printData } from '../output'
 import type { ClusterFlags } from './confirm-cluster'
 import { withRepair } from './conflict-repair'
-import { commandOfAction, namespacesOfAction } from './lines-command'
+import { type ChoiceFlags, commandOfAction, namespacesOfAction } from './lines-command'
 import { namesObjects } from './names-objects'
 import type { ObjectPlaces } from './read-known-objects'
 import { runOnEachCluster } from './run-on-each-cluster'
 import { tuneCompilerForRepository } from './tune-v8'
 
-export type LinesFlags = ContextFlags & ClusterFlags & { readonly reason?: string; readonly output: string }
+export type LinesFlags = ContextFlags & ClusterFlags & ChoiceFlags & { readonly output: string }
 
 /** Only a plain compile can take several clusters. Its status is the worst one. */
 export async function runLines(
@@ -80,7 +82,7 @@ async function runOnCluster(
   const onUid = (read: string | undefined): void => {
     uid = read
   }
-  const command = commandOfAction(action, flags.reason)
+  const command = commandOfAction(action, flags)
   const { charts, download, values } = flags
   const ends = namespacesOfAction(action)
   const isOther = ends && ((namespace: string): boolean => !ends.some((end) => matchesGlob(end, namespace)))
@@ -90,6 +92,15 @@ async function runOnCluster(
   tuneCompilerForRepository(directory)
   const { today, commandOf, compileCommand } = settingOfDirectory(directory)
   const isCheck = action.kind === 'check'
+  const { resolved = [], problems } = action.kind === 'compile' ? await resolveMerge(directory) : {}
+  if (problems !== undefined) {
+    io.out(
+      isDataFormat(flags.output)
+        ? printData({ status: 'not-ready', merge: problems, written: [] }, flags.output)
+        : writeTerminal(layOutMergeProblems(problems, compileCommand), terminalStyle(io)),
+    )
+    return exitCodeOfLines['not-ready']
+  }
   const decide = async (): Promise<LinesOutcome & OpenedLines> => {
     io.onStep?.('reading the files')
     const opened = await openLines(directory, reading, action)
@@ -117,7 +128,7 @@ async function runOnCluster(
   const files = listChangedFiles(edited, store).filter(
     ({ namespace }) => !isCheck || (claimed?.includes(namespace) ?? true),
   )
-  const changed = [...new Set([...repaired, ...files.map(({ path }) => path)])].sort(compareText)
+  const changed = [...new Set([...resolved, ...repaired, ...files.map(({ path }) => path)])].sort(compareText)
   if (claimed !== undefined)
     io.err(
       `note: the result is about ${joinWithLimit(claimed, 5)}; for the whole cluster, name ${escapeControlCharacters(directory)}\n`,

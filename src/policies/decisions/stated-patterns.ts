@@ -9,7 +9,7 @@ import type { Need, Use } from '#policies/needs/need'
 import { outerSideOf } from '#policies/needs/need'
 import type { Pattern } from '#policies/patterns/pattern'
 import { includesEndpoint, includesUnderAnyName, isWithinPattern, ownersOfEnd } from '#policies/patterns/pattern-scope'
-import { intersectPorts, singlePort, tcpPorts, unitePorts } from '#policies/patterns/port-sets'
+import { intersectPorts, portsOfPattern, singlePort, tcpPorts, unitePorts } from '#policies/patterns/port-sets'
 import { portsAtServer } from '#policies/patterns/server-ports'
 import type { PodInventory } from '#policies/record/select-pods'
 import type { PatternTest } from '#policies/store/exceptions'
@@ -38,6 +38,17 @@ export function exceptionsTo(
   return [
     ...new Set(exceptionsAmong(patterns, guarantee, isWithin).map((one) => asAllowedPattern(patterns, one, isWithin))),
   ]
+}
+
+/** True if an `allow` line for addresses says that the name of the need has one of them. */
+export function isStatedName(stating: Omit<Stating, 'policyIndex'>, need: Need): boolean {
+  const { target, protocol, port, uses } = need
+  return patternsWith(stating, 'allow').some(
+    ({ names, pattern }) =>
+      names?.includes(target.title) &&
+      intersectPorts(portsOfPattern(pattern), singlePort(protocol, port)).size > 0 &&
+      uses.every(({ pair }) => includesEndpoint(stating.inventory, pattern.client, pair.source.endpoint)),
+  )
 }
 
 /** Whether a pattern has any connection of a need. */

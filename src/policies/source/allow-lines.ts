@@ -34,7 +34,7 @@ import { writeEdit } from './write-edit'
 
 export function allowLines(
   given: Workspace,
-  { pattern, reason, date }: LinesChoice,
+  { pattern, reason, date, names = [] }: LinesChoice,
   namespaces: readonly string[],
   setting: LinesSetting,
 ): LinesEdit {
@@ -60,8 +60,10 @@ export function allowLines(
   const isAccepted = (line: AccessLine): boolean =>
     line.isUnaccepted === true && beyond(accessIn(line), added).length === 0
   const isEnded = endingTest(lines.filter((line) => isLifted(line) || isAccepted(line)))
-  const typed = withChangedRows(completed, [...namespaces, ...relays], (line) => {
+  const typed = withChangedRows(completed, [...namespaces, ...relays], (line, row) => {
     if (isEnded(line)) return 'delete'
+    if (line.id === stated.id && names.length > 0 && isStatedRow(row))
+      return { fields: { for: [...new Set([...(row.fields.get('for')?.split(',') ?? []), ...names])].join() } }
     if (!isOwn(line) || line.id === stated.id) return undefined
     if (line.verb === 'wait') return answerOf({ date: setting.today, reason: reason ?? line.reason })
     return reason === undefined ? undefined : { fields: { reason } }

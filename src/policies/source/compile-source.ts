@@ -24,7 +24,7 @@ import { hasStoredLines } from '#policies/store/workspace'
 import { completePlatforms, renewPlatforms, warningsOfPlatforms, withUncheckedLines } from './complete-platform'
 import { convertAllNamespaces } from './convert-files'
 import { warningsOfCopies } from './current-copies'
-import { defineWords } from './define-words'
+import { defineWords, renewWorkloads } from './define-words'
 import type { LinesOutcome, LineWarning } from './lines-report'
 import { reportOf, warningsOfWrite } from './lines-report'
 import type { LinesSetting } from './lines-setting'
@@ -58,7 +58,8 @@ function compileLines(
   const completed = renewPlatforms(completePlatforms(given, setting), setting)
   const resolved = resolveTypedLines(convertAllNamespaces(completed, setting), setting)
   const typed = defineWords(resolved.workspace, ({ place }) => place, setting)
-  const defined = withInheritedWorkloads({ workspace: typed, objects: setting.objects?.(typed) }, ['allow'])
+  const inherited = withInheritedWorkloads({ workspace: typed, objects: setting.objects?.(typed) }, ['allow'])
+  const { workspace: defined, addedLines } = renewWorkloads(inherited, setting)
   const names = [...defined.keys()].filter((namespace) => hasStoredLines(defined, namespace))
   const settled = settleLines(defined, names, setting.today)
   const unruled = unruledIdsOf(settled, names, setting)
@@ -83,7 +84,7 @@ function compileLines(
     ...warningsOfCopies(workspace, names),
     ...warningsOfWrite(given, workspace),
   ]
-  const report = { ...reportOf(verdict, warnings), ...describeDifferences(edited, compared) }
+  const report = { ...reportOf(verdict, warnings), ...describeDifferences(edited, compared), addedLines }
   return { report, edited: editedSince(given, workspace) }
 }
 

@@ -6,10 +6,12 @@ import { podNameHint } from '#base/pod-name-hint'
 import { badRequest } from '#diagnosis/context/query-error'
 import { canHaveName } from '#objects/model/name-policy'
 import { undefinedWordsOf } from '#policies/check/check-rules'
+import { conflictsOfWorkloads } from '#policies/check/compare-workloads'
 import { isPods, type Pattern } from '#policies/patterns/pattern'
 import { accessFormat, type StoredRow } from '#policies/store/access-file'
 import { withPlatformLine } from '#policies/store/change-rows'
 import { ownFilesOf, parseAccessOf, type StoredFile, withAddedLines } from '#policies/store/decision-store'
+import { accessPathOf } from '#policies/store/decisions'
 import { definitionsOf } from '#policies/store/define-workloads'
 import type { EndWord } from '#policies/store/lines/end-word'
 import { needsEndPort } from '#policies/store/lines/expand-stated'
@@ -38,6 +40,26 @@ export function defineWords(
       : withDefinitions(workspace, file, undefinedRows, setting)
   })
   return withStoredFiles(workspace, files)
+}
+
+/** Adds a `workload` line for the new labels of a workload. Its old pods keep their rules until a person deletes the former line. */
+export function renewWorkloads(
+  workspace: Workspace,
+  setting: LinesSetting,
+): { readonly workspace: Workspace; readonly addedLines: readonly string[] } {
+  const objects = setting.objects?.(workspace)
+  const conflicts = objects === undefined ? [] : conflictsOfWorkloads({ workspace, objects }, [...workspace.keys()])
+  if (conflicts.length === 0) return { workspace, addedLines: [] }
+  const files = ownFilesOf(storeOf(workspace)).map((file) =>
+    withAddedLines(
+      file,
+      conflicts.flatMap(({ path, lines }) => (path === accessPathOf(file.path) ? lines : [])),
+    ),
+  )
+  return {
+    workspace: withStoredFiles(workspace, files),
+    addedLines: [...new Set(conflicts.flatMap(({ lines }) => lines))],
+  }
 }
 
 function withDefinitions(

@@ -43,6 +43,8 @@ export type LinesChoice = {
   readonly verb: 'allow' | 'deny' | 'none'
   readonly pattern: Pattern
   readonly reason?: string | undefined
+  /** The DNS names that a new `allow` line for addresses stands for. */
+  readonly names?: readonly string[] | undefined
   /** The date of a new `allow` line. */
   readonly date?: string
 }

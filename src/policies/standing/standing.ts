@@ -2,6 +2,7 @@
 
 import { isDecided } from '#policies/decisions/decided-needs'
 import { idOfUnrecordedName, idsOfNeed } from '#policies/decisions/ids'
+import { isStatedName } from '#policies/decisions/stated-patterns'
 import type { Deciding } from '#policies/decisions/stored-ends'
 import { hasOnlyFailed, isDeclared, isGuessed, isRecorded, type Need } from '#policies/needs/need'
 import type { NeedVerdict } from './judge-need'
@@ -18,6 +19,7 @@ export function standingOf(sources: StandingSources, need: Need): Standing {
   if (isGuessed(need) && !isRecorded(need) && sources.decisions.byId.has(idOfUnrecordedName(need))) return 'decided'
   if (need.obsolete !== undefined || need.isAbandoned) return 'obsolete'
   if (kind === 'denied') return kind
+  if (isGuessed(need) && isStatedName(sources, need)) return 'decided'
   if (idsOfNeed(need, 'unseen', change, sources.namespaces).some((id) => sources.decisions.byId.has(id)))
     return 'decided'
   // No policy can break what never worked, and no rule would make it work.

@@ -107,7 +107,7 @@ export function rejectUnreadableLine(row: string, place: string): void {
     throw badRequest(`${place}: the line has more than ${maxLineLength} characters; shorten its reason`)
   if (/^\s*(?:<{7}|={7}|>{7}|\|{7})/.test(row))
     throw badRequest(
-      `${place}: the file has a merge conflict; keep the lines of both sides, except those that a side has deleted, and delete the markers`,
+      `${place}: the file has a merge conflict\nWhile Git lists the file as unmerged, portolan policy compile resolves it.\nOtherwise keep the lines of both sides, except those that a side has deleted, and delete the markers.`,
     )
 }
 

@@ -12,6 +12,8 @@ export type PatternDecision = {
   /** The guarantee to which an `except` belongs. */
   readonly guarantee?: Pattern
   readonly reason?: string | undefined
+  /** The DNS names whose addresses a person has declared to be among its servers. */
+  readonly names?: readonly string[] | undefined
   /** The ids of the connections whose own rules it has replaced. They get those back when it is removed. */
   readonly replaces?: readonly string[] | undefined
   /** Set if its line only repeats that of another directory. */
@@ -41,6 +43,7 @@ export function joinPatterns(all: readonly StatedPattern[]): readonly StatedPatt
     .map((same) => ({
       ...same[0],
       reason: same.find(({ reason }) => reason !== undefined)?.reason,
+      names: same.flatMap(({ names = [] }) => names),
       replaces: same.flatMap(({ replaces = [] }) => replaces),
       isInherited: same.every(({ isInherited }) => isInherited),
       isException: same.some(({ isException }) => isException),

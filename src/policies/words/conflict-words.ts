@@ -79,7 +79,7 @@ export function wordConflict(conflict: LineConflict): readonly string[] {
 export function wordLabels({ workload, path, lines }: LabelsDiffer): readonly string[] {
   return [
     `The pods of ${workload} have labels that ${path} lacks, so its rules miss them.`,
-    'Add to that file:',
+    'Run policy compile with its manifest, or add to that file:',
     ...lines,
   ]
 }

@@ -4,22 +4,19 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { Failure, undefinedOnError } from '#base/failure'
 import { joinWithLimit } from '#base/text'
 import type { PolicyFiles } from '#policies/files/parse-policies'
+import { hasMarkers } from '#policies/merge/merge-lines'
 import { isWithin } from '#sources/repository/boundary'
 import { join } from '#system/paths'
 import type { GroupedRepository } from './group-pieces'
 import { isFile } from './trace-policies'
 import { unrenderedDirectoriesOf } from './unrendered-lines'
 
-/** `paths` are the files, as seen from the working directory. */
 export class PolicyConflict extends Failure {
-  readonly paths: readonly string[]
-
   constructor(paths: readonly string[]) {
     super(
       'input.unreadable',
       `${joinWithLimit(paths, 3)} ${paths.length === 1 ? 'has' : 'have'} an unresolved merge conflict`,
     )
-    this.paths = paths
   }
 }
 
@@ -29,7 +26,7 @@ export function rejectConflictedPolicies(
   files: PolicyFiles,
   overlays: { readonly repository: GroupedRepository; readonly mayRead: (path: string) => boolean },
 ): void {
-  const isConflicted = (text: string): boolean => text.includes('managed-by: portolan') && /^<{7}(?:\s|$)/m.test(text)
+  const isConflicted = (text: string): boolean => text.includes('managed-by: portolan') && hasMarkers(text)
   const inside = [...files].flatMap(([path, text]) => (isYaml(path) && isConflicted(text) ? join(directory, path) : []))
   const outside = unrenderedDirectoriesOf(overlays.repository)
     .filter(({ directory: own }) => !isWithin(directory, own))

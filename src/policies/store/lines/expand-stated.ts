@@ -13,6 +13,7 @@ export function statedPatternsOf(row: Row, place: string): readonly StatedPatter
   const { fields } = row
   const facts = {
     reason: fields.get('reason'),
+    names: fields.get('for')?.split(','),
     replaces: replacedIdsOf(row),
     isInherited: fields.has('by'),
   }

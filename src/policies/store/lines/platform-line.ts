@@ -55,7 +55,7 @@ const deviations = {
 
 const usualDnsPorts = '53,53/UDP'
 
-const keys = [
+export const platformKeys = [
   'kind',
   'also',
   'names',
@@ -76,7 +76,7 @@ export function parsePlatformLine(
   text: string,
   place: string,
 ): { readonly line: PlatformLine; readonly remark: string } {
-  const { values, remark } = parseFieldsOf(text, keys, place)
+  const { values, remark } = parseFieldsOf(text, platformKeys, place)
   const listAt = <Value>(
     key: string,
     parse: (word: string) => Value | undefined,
