@@ -83,12 +83,12 @@ describe('a change', () => {
   test.each([
     ['moves the port', client(database), client(database, 5433), 1, 'Closes shop/app=api → '],
     ['moves it within the namespace', local(5432), local(5433), 1, 'no rule admits this port'],
-    ['repairs it', client(proxy), client(database), 0, 'opens access in 1 rule'],
+    ['repairs it in place of another peer', client(proxy), client(database), 3, 'opens access in 1 rule'],
     ['removes a possible target port', client(database, 5433), client(database), 3, 'cannot tell'],
     ['cuts it at the absent server', closedData, client(database) + databaseAdmits(proxy), 1, 'Cut off'],
     ['cuts every controller', server(proxy) + ingress, server(proxy, 9090) + ingress, 1, 'Cut off'],
     ['may cut the controller', server(inNamespace('edge')) + ingress, server(proxy) + ingress, 3, 'cannot tell'],
-    ['narrows an undeclared peer', server(inNamespace('edge')), server(proxy), 0, 'Closes edge/* → '],
+    ['narrows an undeclared peer', server(inNamespace('edge')), server(proxy), 3, 'Closes edge/* → '],
     ['renames policies', closedData, closedData.replaceAll('name: rules', 'name: new'), 0, 'affects no connection'],
     ['deletes a policy', server(proxy) + policy(pods('pg'), 'namespace: shop, name: pg'), server(proxy), 0, 'Opens'],
   ])('that %s', async (_, base, head, code, text) => {

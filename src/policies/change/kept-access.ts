@@ -5,9 +5,11 @@ import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import type { PeerOnPort } from '#network/policy/rules/split-rules'
 import { refOf } from '#objects/model/meta'
-import type { AccessEnd, SelectedPods } from '#policies/access/access'
+import { type Access, type AccessEnd, accessIn, type SelectedPods } from '#policies/access/access'
+import { type AccessLine, withGroupEnds } from '#policies/access/access-line'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { editablePoliciesIn } from '#policies/access/access-of'
+import { beyond } from '#policies/access/beyond'
 import { intersectPods, requirementsOf, subtractPods } from '#policies/access/subtract-pods'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { comparisonFor } from '#policies/import/compare-rules'
@@ -30,6 +32,23 @@ export function staysAdmitted(change: Change, part: PeerOnPort): boolean {
   const { base, head } = rulesOfSides(change)
   return head.contains(base.rulesOf(part))
 }
+
+/** True if the change deletes or denies the lines of a part of a rule of the base. Its author has then decided that loss. */
+export function isWithdrawnByLines(change: Change, part: PeerOnPort): boolean {
+  const { base, head } = rulesOfSides(change)
+  const rules = base.rulesOf(part)
+  const rest = beyond(rules, withdrawnAccessOf(change))
+  return rules.length > 0 && !head.contains(rules) && (rest.length === 0 || head.contains(rest))
+}
+
+const withdrawnAccessOf = memoize(({ base, head }: Change): readonly Access[] => {
+  const [old, next] = [base.decisions.access.lines, head.decisions.access.lines]
+  const keyOf = ({ verb, id }: AccessLine): string => `${verb === 'deny'} ${id}`
+  const [former, present] = [new Set(old.map(keyOf)), new Set(next.map(keyOf))]
+  const deleted = old.filter((line) => line.verb !== 'deny' && !present.has(keyOf(line)))
+  const denied = next.filter((line) => line.verb === 'deny' && !former.has(keyOf(line)))
+  return [...deleted.map(withGroupEnds), ...denied].flatMap(accessIn)
+})
 
 /** True if a part of a rule of the base loses only workloads that are gone, such as one value of a list. */
 export function isOfEndedWorkload(change: Change, part: PeerOnPort): boolean {

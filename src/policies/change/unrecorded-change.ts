@@ -21,14 +21,15 @@ import { hasStoredLines } from '#policies/store/workspace'
 import { allowedPartsOf, keyOfAllowed, selectsByLabels } from './allowed-parts'
 import { type Change, statesToJudge } from './assess-change'
 import { changedRules } from './changed-rules'
+import { changedWorkloads } from './changed-workloads'
 import { type AccessLostUnrecorded, hasAcceptedClosing } from './codes/access-lost-unrecorded'
 import { type DnsLost, lostDnsItems } from './codes/dns-lost'
-import { closedPortItems, type ServicePortClosed } from './codes/service-port-closed'
+import { closedPortItems, closedPortTest, type ServicePortClosed } from './codes/service-port-closed'
 import { movedPortItems, type TargetPortMoved } from './codes/target-port-moved'
 import { limitedWorkloadItems, type WorkloadLimited } from './codes/workload-limited'
 import { maySelectIn } from './example-pods'
 import { closedDirections } from './isolation'
-import { isOfEndedWorkload, staysAdmitted, wasAdmitted } from './kept-access'
+import { isOfEndedWorkload, isWithdrawnByLines, staysAdmitted, wasAdmitted } from './kept-access'
 import { riskItem } from './risk-item'
 import { type ChangeSide, effectOf } from './side'
 
@@ -42,9 +43,12 @@ export function itemsWithoutRecord<Situation extends AnySituation>(
   const counted = items.filter((item) => countsWithoutRecord(change, item)).map(withoutRemoval)
   const ofNamespace = (namespace: string): readonly Item<UnrecordedSituation>[] => {
     const own = counted.filter((item) => item.namespace === namespace)
-    const unjudged = [...lostDnsItems(change, namespace), ...unjudgedPolicyItems(change, namespace)]
     const hasCut = own.some(({ kind }) => kind === 'denied')
     const moved = hasCut ? [] : movedPortItems(change, namespace)
+    const dns = lostDnsItems(change, namespace)
+    // The repair of a failure changes the rules, so what they lose is judged after that.
+    const hasFailure = counted.some(({ kind }) => kind === 'denied') || moved.length + dns.length > 0
+    const unjudged = [...dns, ...unjudgedPolicyItems(change, namespace, !hasFailure)]
     // The item of a new default deny covers every loss, and a cut or a moved port says more about a closed one.
     const isCovered =
       own.some(({ situation }) => situation.kind === 'access-lost-unrecorded') ||
@@ -61,7 +65,7 @@ export function itemsWithoutRecord<Situation extends AnySituation>(
 
 /**
  * Whether an item affects the status without a record. One that only adds access or a workload does not.
- * If the base was written from a record, the job may have lost its broker, so all lost access counts.
+ * If the base was written from a record, the job may have lost its broker, so every cut counts.
  */
 function countsWithoutRecord(change: Change, item: ListedItem): boolean {
   const { base, after } = change
@@ -79,11 +83,21 @@ function countsWithoutRecord(change: Change, item: ListedItem): boolean {
     case 'connection-unknown':
       return connections.length === 0 || !connections.every(isOwnPublicUrl)
     case 'access-lost-unrecorded':
-      // Only a record can show that a new default deny is safe.
-      return addsDefaultDeny(change, namespace) || isWrittenFromRecord(base)
+      // A deleted rule has an item of its own, which also covers the pods that the input lacks.
+      return addsDefaultDeny(change, namespace) || losesWithoutDeletion(change, namespace)
     default:
       return true
   }
+}
+
+/** True if a workload gets other labels, or if a policy limits pods whose rules came from a record. */
+function losesWithoutDeletion(change: Change, namespace: string): boolean {
+  const { relabeled, removed } = changedWorkloads(change)
+  const [before, after] = [viewOf(change.before.lasting, namespace), viewOf(change.after.lasting, namespace)]
+  return (
+    relabeled.some((workload) => workload.namespace === namespace && !removed.includes(workload)) ||
+    (isWrittenFromRecord(change.base) && restrictingPolicies(before, after).length > 0)
+  )
 }
 
 function addsDefaultDeny(change: Change, namespace: string): boolean {
@@ -115,8 +129,12 @@ export function openedAccessNotes(change: Change, items: readonly ListedItem[]):
     )
 }
 
-/** Returns an item for the edits of policies whose effect the workloads of the input may not show. */
-function unjudgedPolicyItems(change: Change, namespace: string): readonly Item<AccessLostUnrecorded>[] {
+/** Returns an item for the edits of policies whose effect the workloads of the input may not show. With `countsLoss`, that is every deleted rule. */
+function unjudgedPolicyItems(
+  change: Change,
+  namespace: string,
+  countsLoss: boolean,
+): readonly Item<AccessLostUnrecorded>[] {
   const changed = [...change.policies].filter(
     ([name, { meta }]) =>
       (meta.namespace === namespace || (meta.namespace === '' && reachOf(change, name).includes(namespace))) &&
@@ -139,8 +157,12 @@ function unjudgedPolicyItems(change: Change, namespace: string): readonly Item<A
     ...restrictingPolicies(before, after).filter((policy) => mayConcernUnreadPods(after, { policy })),
     ...(lacksWorkloads ? liftingPolicies(change, before, after).filter(({ source }) => source.object.namespace) : []),
   ].filter(({ source }) => needsProof(printRef(source.object)))
-  const ofRecord = isWrittenFromRecord(change.base) ? lost.map(({ policy }) => policy) : []
-  const names = [...new Set([...ofUnread, ...ofRecord].map(({ source }) => printRef(source.object)))]
+  const isOfClosedPort = closedPortTest(change, namespace)
+  const undecided = lost
+    .filter((part) => !isOfClosedPort(part))
+    .filter((part) => countsLoss && selectsKnownPod(before, part.policy) && !isWithdrawnByLines(change, part))
+    .map(({ policy }) => policy)
+  const names = [...new Set([...ofUnread, ...undecided].map(({ source }) => printRef(source.object)))]
   if (names.length === 0) return []
   const absence = hasUnreadPods
     ? `a source of ${namespace} was not read; add --download, --charts, --context or --from`
@@ -149,7 +171,7 @@ function unjudgedPolicyItems(change: Change, namespace: string): readonly Item<A
     ? `the input has no workload in ${namespace}; add --context or --from`
     : ofUnread.length > 0
       ? absence
-      : 'the base has rules that were written from a record; add --broker or --flows'
+      : 'no traffic was read, so nothing shows that the deleted access is unused; add --broker or --flows'
   return riskItem<AccessLostUnrecorded>(after, {
     kind: 'unseen',
     meaning: 'edited without a record',
@@ -157,6 +179,13 @@ function unjudgedPolicyItems(change: Change, namespace: string): readonly Item<A
     title: `the input cannot show what the change to ${joinWithLimit(names, 3)} does to traffic`,
     situation: { kind: 'access-lost-unrecorded', hasFlows: false, silent: [], unknown: [], gaps: [gap] },
   })
+}
+
+/** A policy for no workload of the input takes nothing away, unless some pods were not read. */
+function selectsKnownPod({ inventory, endpointOf, policyIndex }: Assessed, { subject }: CompiledPolicy): boolean {
+  return [...inventory.byKey.values()].some((owner) =>
+    policyIndex.semantics.matchSubject(subject, endpointOf(owner).of),
+  )
 }
 
 /** The namespaces in which a cluster-wide policy can select a pod, before or after the change. */

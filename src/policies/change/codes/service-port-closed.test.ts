@@ -45,9 +45,14 @@ test.each([
 })
 
 test.each([
-  ['it was closed before', admitting('{port: 8080}, {port: 1}'), admitting(one)],
-  ['a first policy admits every client to it', '', admitting(both)],
-  ['a client that the input lacks keeps it', admitting(both, 'web'), admitting(both, 'absent')],
-])('a port is no item if %s', async (_, base, head) => {
-  expect(await changedQueue(base, head)).toMatchObject({ code: 0, items: [] })
+  ['it was closed before', admitting('{port: 8080}, {port: 1}'), admitting(one), ['access-lost-unrecorded']],
+  ['a first policy admits every client to it', '', admitting(both), []],
+  [
+    'a client that the input lacks keeps it',
+    admitting(both, 'web'),
+    admitting(both, 'absent'),
+    ['access-lost-unrecorded'],
+  ],
+])('a port is no item if %s', async (_, base, head, codes) => {
+  expect((await changedQueue(base, head)).items.map(({ code }) => code)).toEqual(codes)
 })

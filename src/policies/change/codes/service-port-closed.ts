@@ -24,7 +24,7 @@ import { rolledOut } from '../changed-access'
 import { changedWorkloads } from '../changed-workloads'
 import { onlyIn } from '../compare-sides'
 import { isolatingPolicies, portsOfOutside } from '../isolation'
-import { hasOnlyEndedClients } from '../kept-access'
+import { hasOnlyEndedClients, isWithdrawnByLines } from '../kept-access'
 import { riskItem } from '../risk-item'
 import type { ChangeSide } from '../side'
 
@@ -43,29 +43,8 @@ export type ServicePortClosed = {
 type Backend = { readonly pod: Pod; readonly targetPort: number; readonly audience: Audience }
 
 export function closedPortItems(change: Change, namespace: string): readonly Item<ServicePortClosed>[] {
-  const [before, after] = [rolledOut(change.before.lasting), rolledOut(change.after.lasting)]
-  const uninstalled = onlyIn(change.states.uninstalled.services, change.head.deployed?.services ?? [], keyOf).map(keyOf)
-  const services = [...after.cluster.services.values()].filter(
-    ({ meta }) => meta.namespace === namespace && !uninstalled.includes(keyOf(meta)),
-  )
-  // A new workload can be the successor of a removed client, and then still needs the port.
-  const addsWorkloads = changedWorkloads(change).added.length > 0
-  const isEnded = (part: PeerOnPort): boolean => !addsWorkloads && hasOnlyEndedClients(change, part)
-  const closed = services.flatMap((service) =>
-    service.ports.flatMap((port) => {
-      const next = widestBackend(after, service, port, { retired: change.states.retired })
-      const isNew = !before.cluster.services.has(keyOf(service.meta))
-      // A new Service is only a guess at the successor of a removed one, and can have other clients.
-      if (next === undefined || (isNew && next.audience !== 'nobody')) return []
-      const old = formerPortsOf(before, change.head, service, port).flatMap(
-        (one) => widestBackend(before, ...one, { isEnded }) ?? [],
-      )
-      return old.some((one) => rankOf(next) < rankOf(one))
-        ? { ...next, name: `${keyOf(service.meta)}:${port.port}` }
-        : []
-    }),
-  )
-  return [...groupBy(closed, ({ audience }) => audience)].flatMap(([admitted, same]) => {
+  const after = rolledOut(change.after.lasting)
+  return [...groupBy(closedBackendsOf(change, namespace), ({ audience }) => audience)].flatMap(([admitted, same]) => {
     const names = [...new Set(same.map(({ name }) => name))].sort()
     const policies = same.flatMap(({ pod }) => isolatingPolicies(after, { kind: 'pod', pod }, 'ingress'))
     const clients = admitted === 'nobody' ? 'no client' : 'only the clients that its rules list'
@@ -82,6 +61,45 @@ export function closedPortItems(change: Change, namespace: string): readonly Ite
       },
     })
   })
+}
+
+/** Returns a test for the ingress rules of the base whose loss these items report, or have reported until someone accepted it. */
+export function closedPortTest(change: Change, namespace: string): (part: PeerOnPort) => boolean {
+  const before = rolledOut(change.before.lasting)
+  const closed = closedBackendsOf(change, namespace)
+  return ({ policy, port }) =>
+    policy.direction === 'ingress' &&
+    closed.some(
+      ({ pod, targetPort }) =>
+        before.semantics.matchSubject(policy.subject, classOf(before, { kind: 'pod', pod })) &&
+        (port?.kind !== 'range' || hasPort(port.range, targetPort)),
+    )
+}
+
+function closedBackendsOf(change: Change, namespace: string): readonly (Backend & { readonly name: string })[] {
+  const [before, after] = [rolledOut(change.before.lasting), rolledOut(change.after.lasting)]
+  const uninstalled = onlyIn(change.states.uninstalled.services, change.head.deployed?.services ?? [], keyOf).map(keyOf)
+  const services = [...after.cluster.services.values()].filter(
+    ({ meta }) => meta.namespace === namespace && !uninstalled.includes(keyOf(meta)),
+  )
+  // A new workload can be the successor of a removed client, and then still needs the port.
+  const addsWorkloads = changedWorkloads(change).added.length > 0
+  const isEnded = (part: PeerOnPort): boolean =>
+    (!addsWorkloads && hasOnlyEndedClients(change, part)) || isWithdrawnByLines(change, part)
+  return services.flatMap((service) =>
+    service.ports.flatMap((port) => {
+      const next = widestBackend(after, service, port, { retired: change.states.retired })
+      const isNew = !before.cluster.services.has(keyOf(service.meta))
+      // A new Service is only a guess at the successor of a removed one, and can have other clients.
+      if (next === undefined || (isNew && next.audience !== 'nobody')) return []
+      const old = formerPortsOf(before, change.head, service, port).flatMap(
+        (one) => widestBackend(before, ...one, { isEnded }) ?? [],
+      )
+      return old.some((one) => rankOf(next) < rankOf(one))
+        ? { ...next, name: `${keyOf(service.meta)}:${port.port}` }
+        : []
+    }),
+  )
 }
 
 /** Returns the same port before the change. For a new one, it returns those that its Service or its namespace loses. */
@@ -105,7 +123,7 @@ function formerPortsOf(
 
 const rankOf = ({ audience }: Backend): number => audiences.indexOf(audience)
 
-/** True for a part of a rule whose clients end with the change. */
+/** True for a part of a rule whose clients end with the change, or whose lines it withdraws. */
 type EndedPart = (part: PeerOnPort) => boolean
 
 /** The pods of a `retired` workload end with the change, so nobody needs to call them. */

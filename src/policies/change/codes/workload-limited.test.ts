@@ -24,9 +24,13 @@ test.each([
 test.each([
   ['allows everything', '', egress('{}')],
   ['gains a port', egress('{ports: [{port: 443}]}'), egress('{ports: [{port: 443}, {port: 80}]}')],
-  ['loses a peer that nothing declares', egress(`${toWeb}, {ports: [{port: 443}]}`), egress('{ports: [{port: 443}]}')],
 ])('a policy that %s is none', async (_, base, head) => {
   expect(await changedQueue(base, head)).toMatchObject({ code: 0, items: [] })
+})
+
+test('a policy that loses one peer has only the item for lost access', async () => {
+  const { items } = await changedQueue(egress(`${toWeb}, {ports: [{port: 443}]}`), egress('{ports: [{port: 443}]}'))
+  expect(items).toMatchObject([{ code: 'access-lost-unrecorded' }])
 })
 
 test('a new workload with its policy is none', async () => {
