@@ -53,7 +53,7 @@ describe('the first screen', () => {
     const { code, out, text, lines } = await compare()
     expect([code, lines <= 40], out).toEqual([1, true])
     expect(text).toMatch(/^NOT READY .* would deny shop\/app0 → shop\/app1:8080, and 29 more.* Cut off .* Policy /)
-    expect(text).toMatch(/To decide .* Add -o wide/)
+    expect(text).toMatch(/Fix .* policy review .* --allow .* Add -o wide/)
     for (const format of ['wide', 'md']) expect((await compare('-o', format)).text).toContain('shop/app28 →')
   })
 
@@ -83,7 +83,7 @@ spec: {source: {repoURL: 'https://charts.example.com', chart: wiki, targetRevisi
   const { text } = await review()
   expect(text).toContain('which in CI needs allowedHosts: [charts.example.com]')
   expect(text).toMatch(/from charts.example.com: portolan policy review \S+head -A --download/)
-  expect((await compare()).text).toMatch(/portolan policy review \S+head -A --base \S+base --download/)
+  expect((await compare('-o', 'wide')).text).toMatch(/portolan policy review \S+head -A --base \S+base --download/)
 })
 
 test('a workload does not count as removed if a chart that was not read can have taken it over', async () => {

@@ -4,19 +4,19 @@ import { expect, test } from 'vitest'
 import { closedLibrary, inOneLine } from '../support/living-cluster'
 import { runWords } from '../support/run-words'
 
-test('a failing change prints an id for each cut, and a command that repairs it', async () => {
+test('a failing change lists each cut, and prints the commands that repair them', async () => {
   const { path, addFile, review } = await closedLibrary()
   cpSync(path('work'), path('base'), { recursive: true })
   addFile('new-service.yaml')
   const { code, out } = await review('--base', path('base'))
   expect(code).toBe(1)
-  expect(out).toMatch(/--allow [\da-f]{8} {2}Allow it/)
-  expect(out).toMatch(/^ {2}[\da-f]{8} {2}library\/loans → library\/notify:8080$/m)
-  expect(out).toMatch(/^ {2}[\da-f]{8} {2}library\/loans → fines.example.com:443$/m)
+  expect(out).toContain('library/loans → library/notify:8080')
+  expect(out).toContain('library/loans → fines.example.com:443')
   expect((await review('--allow', 'usual')).err).toContain('no usual connection lacks a rule')
 
-  const [, command = ''] = /^To allow[\s\S]*?portolan (policy review .*)$/m.exec(out) ?? []
-  expect((await runWords(command.split(' '))).code).toBe(0)
+  const [, commands = ''] = /^Fix[\s\S]*?(portolan .*)$/m.exec(out) ?? []
+  for (const command of commands.split(' && '))
+    expect(await runWords(command.split(' ').slice(1)), command).toMatchObject({ code: 0, err: '' })
   expect((await review('--base', path('base'))).out).not.toContain('Cut off')
 })
 

@@ -186,7 +186,7 @@ test('the command for a new service with an outside call settles its pull reques
     'apps/mill/scale.yaml',
     manifestOf('mill/scale', 'env: [{name: PAY_URL, value: "https://pay.example.org"}]'),
   )
-  const [, command] = /^To allow[\s\S]*?portolan (policy .*)$/m.exec((await checkChange(mill)).out)
+  const [, command] = /^Fix[\s\S]*?portolan (policy .*)$/m.exec((await checkChange(mill)).out)
   await mill.run(...command.split(' '))
   expect(await checkChange(mill)).toMatchObject({ code: 0 })
 })

@@ -134,7 +134,7 @@ describe('a change', () => {
   test.each([
     ['changes nothing', closed, closed, 0, 'READY      No traffic was checked.'],
     ['opens one connection', closed, closed + dbAdmits('web'), 0, 'Access gained'],
-    ['closes an undeclared connection', closed + dbAdmits('web'), closed, 0, 'Access lost'],
+    ['closes an undeclared connection', closed + dbAdmits('web'), closed, 3, 'Access lost'],
     ['adds a workload', closed, closed + deployment('shop/new'), 0, 'No traffic was checked.'],
     ['cuts a declared connection', closed, defaultDeny, 1, 'shop/api → shop/db:8080'],
     ['lifts a default deny', closed, dbAdmits('api'), 1, 'is removed'],
@@ -158,7 +158,7 @@ describe('a change', () => {
     expect(await compare('-n', 'pay')).toMatchObject({ code: 2, err: expect.stringContaining('the namespace pay') })
   })
 
-  test('that deletes a rule from a record needs a record, although the repository lacks its client', async () => {
+  test('that deletes a rule from a record passes only without its line, also if the repository lacks its client', async () => {
     const { close, read, write, copyPolicies, path, run } = statedCluster({
       workloads: ['shop/web', 'shop/db'],
       calls: [['shop/web', 'shop/db', 8080]],
@@ -173,7 +173,7 @@ describe('a change', () => {
     const access = 'policies/shop/portolan-access.txt'
     write(access, read(access).replace(/^allow shop\/web.*\n/m, ''))
     await run('policy', 'compile', './policies')
-    expect(await compare()).toMatchObject(ending(3, 'written from a record'))
+    expect(await compare()).toMatchObject(ending(0, '- allow shop/web'))
   })
 })
 

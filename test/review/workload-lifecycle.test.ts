@@ -310,7 +310,7 @@ describe('a pull request', () => {
     test('passes if it accepts the namespace as open', async () => {
       const mill = await withYard()
       mill.write('apps/yard/crane.yaml', deployment('yard/crane'))
-      const [, id] = /--allow ([\da-f]{8})\s+Leave it open/.exec((await checkChange(mill)).out)
+      const [, id] = /Leave it open.*?--allow ([\da-f]{8})/s.exec((await checkChange(mill)).out)
       await mill.run('policy', 'review', '.', '-A', '--base', '../base', '--allow', id, '--reason', 'a sandbox')
       expect((await checkChange(mill)).code).toBe(0)
     })

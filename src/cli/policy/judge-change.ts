@@ -41,7 +41,7 @@ export type ChangeSetting = {
   readonly namespace: string | undefined
   /** Repeats the review without its base and its decisions. */
   readonly command: string
-  /** The options of `command` that a command on the lines takes too. */
+  /** The options for charts, which a command on the lines takes too. */
   readonly lineOptions: string
   readonly choices: Choices
   readonly isUnrecorded: boolean

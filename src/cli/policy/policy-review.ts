@@ -31,8 +31,6 @@ type ReviewCall = Partial<Pick<PrintSetting, 'listsUsual' | 'write'>> & {
   readonly decisions?: readonly GivenDecision[]
   /** The options of the command line that change the input. */
   readonly options?: string
-  /** Those of them that a command on the lines takes too. */
-  readonly lineOptions?: string
 }
 
 const commonTasks = `Common tasks:
@@ -108,13 +106,7 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
     .action(async (directory: string | undefined, flags: ReviewFlags) => {
       // The printed commands name a broker of the cluster without a URL.
       await discoverBroker(flags.broker ?? '')
-      const lineOptions = repeatOptions(
-        command,
-        /^(?:from|kubeconfig|context|as|asGroup|anyCluster|charts|download|values)$/,
-      )
-      end(
-        await runReview(io, directory, flags, { decisions: decisions(), options: repeatOptions(command), lineOptions }),
-      )
+      end(await runReview(io, directory, flags, { decisions: decisions(), options: repeatOptions(command) }))
     })
 }
 
@@ -124,7 +116,7 @@ export async function runReview(
   flags: ReviewFlags,
   call: ReviewCall = {},
 ): Promise<ExitCode> {
-  const { decisions = [], options = '', lineOptions = '' } = call
+  const { decisions = [], options = '' } = call
   const { openReviewed } = await import('./reviewed-cluster')
   const reviewed = await openReviewed(given, flags)
   rejectMisuse(io, given, reviewed.flags, decisions)
@@ -139,7 +131,7 @@ export async function runReview(
     hasDecisions: decisions.length > 0,
     commandOf: (path, hasInput) =>
       `${shellCommand`portolan policy review ${path}`} ${scope}${hasInput ? options : chartOptions(flags)}`,
-    lineOptionsOf: (hasInput) => (hasInput ? lineOptions : chartOptions(flags)),
+    lineOptions: chartOptions(flags),
   })
 }
 
@@ -147,7 +139,7 @@ async function reviewCluster(
   io: Io,
   directory: string | undefined,
   flags: ReviewFlags,
-  { decisions = [], options = '', lineOptions = '', listsUsual = false, write }: ReviewCall,
+  { decisions = [], options = '', listsUsual = false, write }: ReviewCall,
 ): Promise<ExitCode> {
   const { namespace, output, base } = flags
   const commandFor = (scope: string): string =>
@@ -175,7 +167,7 @@ async function reviewCluster(
       directory,
       namespace,
       command,
-      lineOptions,
+      lineOptions: chartOptions(flags),
       context,
       reading,
       isUnrecorded: !namesRecord(flags),
@@ -297,13 +289,12 @@ function rejectFlagsForRecord(
     )
 }
 
-/** The options of the command line that change the input, without a password. `names` limits them. */
-function repeatOptions(command: Command, names = /./): string {
+/** The options of the command line that change the input, without a password. */
+function repeatOptions(command: Command): string {
   const words = command.options.flatMap((option) => {
     const name = option.attributeName()
     if (
       command.getOptionValueSource(name) !== 'cli' ||
-      !names.test(name) ||
       /^(?:base|ask|allow|deny|never|enforce|except|remove|reason|interactive|web|output|namespace|allNamespaces)$/.test(
         name,
       ) ||

@@ -5,6 +5,7 @@ import { noChange } from '#policies/change/review-change'
 import { type ChangedCluster, worstStatus } from '#policies/review/listed-cluster'
 import { layOutChangedClusters } from '#policies/words/cluster-words'
 import { layOutChange } from '#policies/words/lay-out-change'
+import { layOutAbout } from '#policies/words/lay-out-repairs'
 import type { Block } from '#policies/words/layout'
 import type { ChangeOutput } from '#query/review/printed-result'
 import { resultOfChange } from '#query/review/review-result'
@@ -12,6 +13,7 @@ import type { ExitCode } from '../command'
 import type { Io } from '../io'
 import { isDataFormat } from '../output'
 import { printReport } from '../print-report'
+import { version } from '../version'
 import type { JudgedChange } from './judge-change'
 import { screenWriterOf, statuses, writerOf } from './print-review'
 
@@ -35,6 +37,7 @@ export function printChange(
         isWide: output === 'wide',
         isBrief: output === 'text',
         isPullRequest: output === 'markdown',
+        about: layOutAbout(version, process.env.PORTOLAN_HOMEPAGE || undefined),
       }),
     }))
     if (clusters.length === 0) return sections.flatMap(({ blocks }) => blocks)

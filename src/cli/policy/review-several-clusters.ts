@@ -40,7 +40,7 @@ type SeveralClusters = {
   readonly hasDecisions: boolean
   /** The review of one cluster, with the record and the objects of this command or without them. */
   readonly commandOf: (directory: string, hasInput: boolean) => string
-  readonly lineOptionsOf: (hasInput: boolean) => string
+  readonly lineOptions: string
 }
 
 export async function reviewSeveralClusters(io: Io, setting: SeveralClusters): Promise<ExitCode> {
@@ -159,7 +159,7 @@ async function judgeCluster(
       ...(given ?? (await openReviewInput(io, place.directory, flags))),
       namespace: flags.namespace,
       command: setting.commandOf(place.directory, given !== undefined),
-      lineOptions: setting.lineOptionsOf(given !== undefined),
+      lineOptions: setting.lineOptions,
       choices: {},
       isUnrecorded: !namesRecord(flags),
       openRecord: () => openRecord(io, flags),

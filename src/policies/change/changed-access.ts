@@ -27,6 +27,7 @@ import { type Change, withPolicies } from './assess-change'
 import { isRetired, isWorse } from './cut-items'
 import { closedDirections } from './isolation'
 import { isScaledDown } from './service-pods'
+import { sharedLineFinder } from './shared-lines'
 
 export type ChangedAccess = MatrixChange & {
   /** The short names of its ends, such as `shop/db`. An address has none. */
@@ -38,6 +39,8 @@ export type ChangedAccess = MatrixChange & {
   readonly awaitsDeletion?: true
   /** Set if a pair gains access past a default deny, and no recorded or declared connection is between the two. */
   readonly isUnexplained?: true
+  /** The unchanged line through which a new workload gains it. */
+  readonly line?: string
 }
 
 /** The policies over the pods as they are after the rollout. */
@@ -83,13 +86,18 @@ export const changedAccess = memoize((change: Change): readonly ChangedAccess[] 
   const next = matrixOf(after.lasting, states.retired)
   const isUnexplained = indexUnexplained(change, next)
   const names = new Map([...shortNamesOf(before.lasting, old), ...shortNamesOf(after.lasting, next)])
+  const owners = ownersByName(after.lasting.inventory, rolledOut(after.lasting), next.workloads)
+  const findLine = sharedLineFinder(change)
   return diffMatrices(old, next).map((row) => {
+    const [from, to] = [owners.get(row.src), owners.get(row.dst)]
+    const line = row.change === 'added' && from && to ? findLine(from, to) : undefined
     const [client, server] = [names.get(row.src), names.get(row.dst)]
     const lastUse = row.change === 'added' ? 0 : lastUseOf(row)
     return {
       ...row,
       ...(client !== undefined && { client }),
       ...(server !== undefined && { server }),
+      ...(line !== undefined && { line }),
       ...(lastUse > 0 && { lastUsed: printInstant(lastUse) }),
       ...(row.change === 'added' && isUnexplained(row) && { isUnexplained: true }),
       ...(certain?.has(pairOf(row)) === false && { awaitsDeletion: true }),

@@ -7,11 +7,12 @@ import { isNamedByPerson } from '#policies/access/access-line'
 import { within } from '#policies/access/beyond'
 import { linesLeftOpenIn } from '#policies/check/denials'
 import type { LineLeftOpen } from '#policies/check/verdict'
+import type { ChoiceLines } from '#policies/items/rows/shown-lines'
 import { withPlainArrows } from '#policies/patterns/typed-text'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
-import { inheritedFilesOf, sharedFilesOf } from '#policies/store/decision-store'
+import { inheritedFilesOf, outlineOf, type StoredFile, sharedFilesOf } from '#policies/store/decision-store'
 import { shownTitleOf } from '#policies/store/shown-title'
-import { accessFileOf } from '#policies/store/workspace'
+import { accessFileOf, storeOf } from '#policies/store/workspace'
 import type { ChangeSide } from './side'
 
 export type ChangedLines = {
@@ -41,6 +42,20 @@ export function compareLinesOfSides(
     sparedLines: changed.flatMap((name) => sparedLinesOf(base, head, name)),
     linesInDenials: changed.length === 0 ? [] : findLinesInDenials(base, head),
   }
+}
+
+/** Returns the text of the rows that only one side has. A row that two files share is listed once. */
+export function changedRowsOf(base: ChangeSide, head: ChangeSide): ChoiceLines | undefined {
+  const filesOf = ({ workspace }: ChangeSide): readonly StoredFile[] =>
+    [...storeOf(workspace).values()].map(({ file }) => file)
+  const rowsOnlyOf = (side: ChangeSide, other: ChangeSide): ReadonlySet<string> => {
+    const shared = new Set(filesOf(other).map(({ access }) => access))
+    const edited = filesOf(side).filter(({ access }) => !shared.has(access))
+    return new Set(edited.flatMap((file) => outlineOf(file).connections.map(({ text }) => text)))
+  }
+  const [old, next] = [rowsOnlyOf(base, head), rowsOnlyOf(head, base)]
+  const [added, deleted] = [[...next].filter((text) => !old.has(text)), [...old].filter((text) => !next.has(text))]
+  return added.length + deleted.length === 0 ? undefined : { added, deleted }
 }
 
 function sparedLinesOf(base: ChangeSide, head: ChangeSide, namespace: string): readonly LineLeftOpen[] {

@@ -15,7 +15,8 @@ import { changedRejectedItems } from '#policies/items/codes/policy-rejected'
 import { foreignRecordItems } from '#policies/items/codes/record-foreign'
 import type { ListedItem } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
-import { needTitle } from '#policies/needs/need'
+import type { ChoiceLines } from '#policies/items/rows/shown-lines'
+import { needTitle, ownersOf } from '#policies/needs/need'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { type DenialResult, resultOfDecision } from '#policies/review/checked-denials'
@@ -35,6 +36,7 @@ import { acceptItems } from './accept-items'
 import type { AccountEntry } from './account'
 import { assessChange, type Change } from './assess-change'
 import { type ChangedAccess, changedAccess } from './changed-access'
+import { changedRowsOf } from './changed-lines'
 import { changedPatternItems, cutGroupItems, newOpenNamespaceItems, noChangedPatterns } from './changed-patterns'
 import { type ChangedRule, changedRules } from './changed-rules'
 import { type AccessLostUnrecorded, missingRecordItems } from './codes/access-lost-unrecorded'
@@ -73,6 +75,7 @@ import { replacedDenialNotes } from './replaced-denials'
 import { type ChangeExposure, type ChangeSummary, measureChange, summarizeChange } from './summarize-change'
 import { itemsWithoutRecord, openedAccessNotes } from './unrecorded-change'
 import { untestedGuaranteeNotes } from './untested-guarantees'
+import { definedWorkloadTest, type RelabeledWorkload, relabeledWorkloadsOf } from './workload-lines'
 
 /** Every code of an item: those of any review, and those that only a change has. */
 export type ChangeSituation =
@@ -108,6 +111,10 @@ export type ChangeReview = {
   /** Each one blocks. */
   readonly items: readonly ChangeItem[]
   readonly access: readonly ChangedAccess[]
+  /** The `allow`, `wait` and `deny` lines that it adds and deletes, if any. */
+  readonly lines?: ChoiceLines
+  /** The workloads whose new labels the access files lack, if any. */
+  readonly relabeled?: readonly RelabeledWorkload[]
   /** Only without a record: the same in terms of selectors, which covers the pods that are not in the input. */
   readonly rules?: readonly ChangedRule[]
   /** The names of the policies that it adds, edits or deletes. */
@@ -130,7 +137,12 @@ export type ChangeReview = {
 }
 
 /** `isAcceptable` is set if `--allow` settles it without a rule. */
-export type ChangeItem = ReviewItem<ChangeSituation> & { readonly namespace: string; readonly isAcceptable: boolean }
+export type ChangeItem = ReviewItem<ChangeSituation> & {
+  readonly namespace: string
+  readonly isAcceptable: boolean
+  /** Set if neither a manifest nor a `workload` line has one of its workloads, so that only a review can write its line. */
+  readonly needsCluster?: true
+}
 
 export type ChangedDecision = Pick<Decision, 'verb' | 'id'> & {
   readonly change: 'added' | 'removed'
@@ -277,6 +289,9 @@ function judge(
   const meshObjects = meshEditsOf(change).map(({ object }) => object)
   const entrances = entranceEditsOf(change)
   const renamed = renamedWorkloadsOf(change)
+  const lines = changedRowsOf(change.base, change.head)
+  const relabeled = relabeledWorkloadsOf(change)
+  const isInFiles = definedWorkloadTest(change.head)
   const exposure = measureChange(change)
   const { origin } = change.after.lasting
   const result: ChangeReview = {
@@ -296,8 +311,11 @@ function judge(
       ...describeItem<ChangeSituation>(viewOf(change.after.lasting, item.namespace), item),
       namespace: item.namespace,
       isAcceptable: item.accepts !== undefined,
+      ...(!item.connections.flatMap(ownersOf).every(isInFiles) && { needsCluster: true }),
     })),
     access,
+    ...(lines && { lines }),
+    ...(relabeled.length > 0 && { relabeled }),
     policies: [...change.policies.keys()],
     account,
     ...(meshObjects.length > 0 && { meshObjects }),

@@ -84,8 +84,13 @@ type DecisionScope = {
   readonly members?: readonly (Item & { readonly namespace?: string })[]
 }
 
-/** `text` is a description if the grammar of patterns has no word for an end, such as `any client`. */
-export type Admitted = { readonly text: string; readonly isPattern: boolean }
+/** `text` is a description if the grammar of patterns has no word for an end, such as `any client`. Ids hash it. */
+export type Admitted = {
+  readonly text: string
+  readonly isPattern: boolean
+  /** The pattern for the rule of a guessed server, whose `text` is a description. */
+  readonly guessed?: string | undefined
+}
 
 /** A rule, or one of its peers or ports. `path` is its field, such as `spec.ingress[0].from[1]`. */
 export type RulePart = {

@@ -53,7 +53,9 @@ export function admittedFor(
     : [undefined]
   return servers.map((target) => {
     const pattern = patternOfNeed(inventory, need, widening, { target, ...endsOfGroups(groups) })
-    return { text: pattern ?? describeRule(need, widening, groups), isPattern: pattern !== undefined }
+    const { pods } = need.target
+    const guessed = pods && patternOfNeed(inventory, need, widening, { target: { kind: 'labels', ...pods } })
+    return { text: pattern ?? describeRule(need, widening, groups), isPattern: pattern !== undefined, guessed }
   })
 }
 

@@ -275,7 +275,7 @@ export function declaredPlaces(sources: NeedSources, declared: DeclaredEnd, at: 
     case 'pods': {
       const { namespace, labels } = peer
       const title = `${labelsText(labels) || 'any pod'} in ${namespace === '*' ? 'any namespace' : namespace}`
-      const end = namedEnd(title, 'guess')
+      const end = { ...namedEnd(title, 'guess'), pods: { namespace, labels } }
       return guess(end, { kind: 'pod', address: '', namespace, name: '', workload: null, labels, pod: undefined })
     }
     case 'ranges': {

@@ -32,6 +32,8 @@ export type End = {
   /** `guess` is a peer that no rule can name exactly. `moving` is a part of the platform whose address can change. */
   readonly kind: 'workload' | 'name' | 'public' | 'fixed' | 'unattributed' | 'moving' | 'guess'
   readonly owner?: PodOwner
+  /** For a guess at the pods of a Service that the input lacks: those that its rule admits. */
+  readonly pods?: { readonly namespace: string; readonly labels: Readonly<Record<string, string>> }
   /** Set for the ends that the review treats specially. */
   readonly role?: 'api-server' | 'nodes' | 'any-client' | 'any-node' | 'forwarded-clients'
 }

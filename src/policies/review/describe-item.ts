@@ -223,7 +223,7 @@ function choicesOf(view: Assessed, offer: Item): readonly ReviewChoice[] {
       writesRules && {
         admits: admittedBy(view, offer)
           .slice(0, maxConnections)
-          .map(({ text }) => text),
+          .map(({ text, guessed }) => guessed ?? text),
       }),
   }))
 }

@@ -1,15 +1,13 @@
 /** The sentences about the lines of a change: lifted denials, rules at one end, and lines without their rules. */
 
-import { distinctValues } from '#base/distinct-values'
-import { undefinedOnError } from '#base/failure'
-import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
+import { accessFile } from '#policies/access/access-line'
 import type { LineUncompiled } from '#policies/change/codes/line-uncompiled'
 import type { ChangedDecision, ChangeReview } from '#policies/change/review-change'
 import type { ChangeSummary } from '#policies/change/summarize-change'
-import { parsePattern } from '#policies/patterns/parse-pattern'
 import { wordDifferences } from './conflict-words'
-import { type Block, type CodeWords, commandList, why } from './layout'
+import { type Block, type CodeWords, why } from './layout'
+import { firstLines } from './phrases'
 import { wordPlaces } from './place-words'
 
 /** An approver must not miss these, so they begin the first line. */
@@ -44,26 +42,16 @@ export function wordUncompiled(situation: LineUncompiled): CodeWords {
   return { facts: [...wordDifferences(situation), ...denied].map(why) }
 }
 
-export function layOutLineSteps({ items, summary }: ChangeReview, directory = 'DIR'): readonly Block[] {
-  const connections = distinctValues((summary.oneEnded ?? []).map(({ connection }) => connection)).filter(
-    (connection) => undefinedOnError(() => parsePattern(connection.join(' -> '), '')) !== undefined,
-  )
-  const compiling = commandList('To fix', 'Make the policies follow the lines, and commit the result:', [
-    shellCommand`portolan policy compile ${directory}`,
-  ])
-  const allowing = connections.slice(0, 5).map(
-    ([client, server], at): Block => ({
-      kind: 'commands',
-      label: at === 0 ? 'To allow' : '',
-      ...(at === 0 && { intro: 'This adds the line, and the rule that the other end lacks:' }),
-      commands: [shellCommand`portolan policy allow ${client} ${server} ${directory}`],
-    }),
-  )
-  const needsCompiling = items.some(({ facts: [fact] }) => fact.kind === 'line-uncompiled' && canBeCompiled(fact))
-  return [...(needsCompiling ? compiling : []), ...allowing]
+const maxLines = 12
+
+export function layOutChangedLines(lines: ChangeReview['lines'], isWide: boolean): readonly Block[] {
+  if (lines === undefined) return []
+  const diff = [...lines.deleted.map((line) => `- ${line}`), ...lines.added.map((line) => `+ ${line}`)]
+  const code = isWide ? diff : firstLines(diff, maxLines)
+  return [{ kind: 'field', label: 'Lines', lines: [`${accessFile} changes:`], code }]
 }
 
 /** `policy compile` adds no line: neither that of an added rule, nor that of an end which has not consented. */
-function canBeCompiled({ opened, closed, defaultDenies, undefinedLines }: LineUncompiled): boolean {
+export function canBeCompiled({ opened, closed, defaultDenies, undefinedLines }: LineUncompiled): boolean {
   return [opened, closed, defaultDenies, undefinedLines].some(({ length }) => length > 0)
 }

@@ -8,10 +8,13 @@ import type { FoldedAccess } from '#policies/change/fold-access'
 import type { Block } from './layout'
 import { counted, dayOf, printCount } from './phrases'
 
-/** One line for each server and its ports. The table of gained access has every pair. */
+/** One line for each server and its ports, and one for each line that new workloads share. The table of gained access has every pair. */
 export function wordUnexplained(access: readonly FoldedAccess[]): readonly string[] {
-  const gains = access.filter(({ isUnexplained }) => isUnexplained)
-  return [...groupBy(gains, ({ dst, after }) => `${wordEnd(dst)} ${after}`).values()].map((same) => {
+  const gains = access.filter(({ isUnexplained, line }) => isUnexplained && line === undefined)
+  const inherited = [...groupBy(access, ({ line }) => line)].flatMap(([line, { length }]) =>
+    line === undefined ? [] : `${counted(length, 'pair')} with a new workload, through the existing line ${line}`,
+  )
+  const direct = [...groupBy(gains, ({ dst, after }) => `${wordEnd(dst)} ${after}`).values()].map((same) => {
     const [{ dst, after }] = same
     const clients = joinWithLimit(
       same.map(({ src }) => wordEnd(src)),
@@ -19,6 +22,7 @@ export function wordUnexplained(access: readonly FoldedAccess[]): readonly strin
     )
     return `${clients} → ${wordEnd(dst)} (${showConnections(after ?? '')}), without a recorded or declared connection`
   })
+  return [...direct, ...inherited]
 }
 
 /** Leaves out the pairs that a newly closed direction decides. The list of what stays allowed takes their place. */

@@ -1,5 +1,6 @@
-/** Lays out the review of a change. What it cuts comes first, and then the approver's summary. */
+/** Lays out the review of a change. What breaks and its repair come first, and then the approver's summary. */
 
+import type { Finding } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
@@ -13,20 +14,21 @@ import type { ChangeSummary } from '#policies/change/summarize-change'
 import type { DenialResult } from '#policies/review/checked-denials'
 import { layOutAccount, wordUnjudged } from './account-words'
 import { layOutStillAllowed, wordOpened, wordStillOpen } from './allowed-words'
-import { layOutLineSteps, wordLiftedDenials, wordOneEnded } from './changed-line-words'
+import { causesOf, wordBreak } from './change-causes'
+import type { RepairSetting } from './change-repairs'
+import { layOutChangedLines, wordLiftedDenials, wordOneEnded } from './changed-line-words'
 import { wordUnprovenDenials } from './denial-words'
 import { layOutDownload } from './download-words'
 import { besideClosed, layOutAccess, wordUnexplained } from './lay-out-access'
 import { layOutItem } from './lay-out-items'
 import { layOutLifecycleSteps } from './lay-out-lifecycle'
-import { type Block, commandList, field, gap } from './layout'
-import { placeOf } from './lifecycle-words'
+import { layOutRepairs } from './lay-out-repairs'
+import { type Block, commandList, field, gap, type ItemBlock } from './layout'
 import { wordEntrances } from './loss-words'
 import { layOutChangedPatterns, wordWeakenedGuarantees } from './pattern-words'
 import { counted, dayOf, firstLines } from './phrases'
 import { wordPlaces } from './place-words'
 import { wordRenderScope } from './render-words'
-import { layOutDeclaredRepair } from './repair-words'
 import {
   exposureTable,
   verdictBlock,
@@ -41,22 +43,17 @@ import {
   wordWritten,
 } from './summary-words'
 
-export type ChangeLayout = {
+export type ChangeLayout = RepairSetting & {
   readonly isWide: boolean
   /** The caller shortens the layout to one screen. */
   readonly isBrief?: boolean
   /** Set for the text of a pull request, which lists what stays allowed in place of all that is lost. */
   readonly isPullRequest?: boolean
   /** The hosts of the charts and bases that `--download` would read. */
-  readonly unreadHosts?: readonly string[]
+  readonly unreadHosts?: readonly string[] | undefined
   readonly written: readonly string[]
-  /** Repeats the review without its base and its decisions. */
-  readonly command: string
-  /** The options of `command` that a command on the lines takes too. */
-  readonly lineOptions?: string | undefined
-  readonly base: string
-  /** The reviewed directory, for the commands that edit its lines. */
-  readonly directory?: string | undefined
+  /** Tells a stranger what this check is. A failed check has it after its repairs. */
+  readonly about?: readonly Block[]
 }
 
 export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonly Block[] {
@@ -64,27 +61,34 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
   const change = given.isUnrecorded
     ? { ...given, summary: { ...given.summary, unmatched: [], hasOrdinaryRules: false } }
     : given
-  const { status, exposure, items, findings, isUnrecorded = false } = change
+  const { status, exposure, items, isUnrecorded = false } = change
   const { changed: access, following } = splitRenamedAccess(foldAccess(change.access), change.renamed ?? [])
   // Without a record, there is no evidence to list, and the input can lack most pods.
   const allowed = layout.isPullRequest && !isUnrecorded ? change.summary.allowed : undefined
-  const cuts = items.filter(({ kind }) => kind === 'denied')
   const hasGain = exposure && JSON.stringify(exposure.applied) !== JSON.stringify(exposure.files)
   const stopped = items.flatMap(({ facts: [fact] }) => (fact.kind === 'change-not-understood' ? fact.file : []))
   const unjudged = wordUnjudged(change.account, stopped)
+  const sentences = [
+    ...wordLiftedDenials(change),
+    ...(isUnrecorded ? ['No traffic was checked.'] : []),
+    ...wordWeakenedGuarantees(change.summary.patterns),
+    ...wordHeadline(change, access, following, unjudged.length > 0),
+    ...unjudged,
+  ]
+  const causes = causesOf(change)
+  const [first] = causes
+  const shown = layout.isWide ? items : causes.flatMap((cause) => cause.items)
+  const cuts = shown.filter(({ kind }) => kind === 'denied')
+  const listed = layout.isWide ? access : access.filter(({ line }) => line === undefined)
   return [
-    verdictBlock(status, [
-      ...wordLiftedDenials(change),
-      ...(isUnrecorded ? ['No traffic was checked.'] : []),
-      ...wordCuts(cuts),
-      ...wordLostDns(items),
-      ...wordWeakenedGuarantees(change.summary.patterns),
-      ...wordHeadline(change, access, following, unjudged.length > 0),
-      ...unjudged,
-    ]),
+    verdictBlock(status, first === undefined ? sentences : [wordBreak(first, change)]),
+    ...layOutRepairs(causes, change, layout),
+    ...(first === undefined ? [] : [...(layout.about ?? []), gap]),
+    ...field('Change', first === undefined || sentences.length === 0 ? [] : [sentences.join(' ')]),
     ...field('Wrote', wordWritten(layout.written)),
-    ...layOutProblems(cuts, layout.isWide),
+    ...layOutProblems(cuts, layout),
     gap,
+    ...layOutChangedLines(change.lines, layout.isWide),
     ...layOutSummary(change, access, layout.isBrief ? Number.POSITIVE_INFINITY : maxOpened, allowed),
     ...(hasGain
       ? [
@@ -98,14 +102,14 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
         ]
       : []),
     ...layOutProblems(
-      items.filter((item) => !cuts.includes(item)),
-      layout.isWide,
+      shown.filter((item) => !cuts.includes(item)),
+      layout,
     ),
     ...(allowed
       ? layOutStillAllowed(allowed, items.every(({ kind }) => kind !== 'unseen') && status !== 'unknown')
       : []),
     ...layOutAccess(
-      besideClosed(access, allowed?.closed ?? []),
+      besideClosed(listed, allowed?.closed ?? []),
       layout.isWide || layout.isBrief === true,
       !isUnrecorded,
       following,
@@ -114,23 +118,31 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     gap,
     ...field('Recorded', change.broker === undefined ? [] : [`by the broker ${change.broker}`]),
     ...field('Rendered', wordRenderScope(change.renderScope)),
-    ...findings.flatMap((finding) => field('Warning', wordFinding(finding))),
-    ...layOutDownload(`${layout.command}${shellCommand` --base ${layout.base}`}`, layout.unreadHosts ?? []),
     ...layOutLifecycleSteps(change, layout.directory),
-    ...layOutLineSteps(change, layout.directory),
-    ...layOutNextSteps(items, layout, change.isUnrecorded === true),
+    ...layOutFindings(change, layout),
+    ...commandList(
+      'To decide',
+      'Add the flags of a choice to this command, which edits the policies:',
+      layout.isWide && items.some(({ choices }) => choices.length > 0) ? [layout.command] : [],
+    ),
   ]
 }
 
-function wordCuts(cuts: readonly ChangeItem[]): readonly string[] {
-  const [first, ...others] = cuts.filter(({ code }) => code === 'connection-denied')
-  if (first === undefined) return []
-  return [`The policies would deny ${first.title}${others.length === 0 ? '' : `, and ${others.length} more`}.`]
-}
-
-function wordLostDns(items: readonly ChangeItem[]): readonly string[] {
-  const subjects = items.flatMap(({ facts: [situation] }) => (situation.kind === 'dns-lost' ? situation.subjects : []))
-  return subjects.length === 0 ? [] : [`DNS stops for ${joinWithLimit([...new Set(subjects)], 2)}.`]
+/** Input that was not read gets one line, unless the verdict may depend on it. */
+function layOutFindings({ findings, items }: ChangeReview, layout: ChangeLayout): readonly Block[] {
+  const isUnread = ({ code }: Finding): boolean => code === 'review.objects-incomplete'
+  const isTouched =
+    findings.some(({ code }) => code === 'review.not-read') || items.some(({ kind }) => kind === 'unseen')
+  const isBrief = !layout.isWide && !isTouched
+  const hosts = layout.unreadHosts ?? []
+  const warnings = findings.filter((finding) => !isBrief || !isUnread(finding))
+  const note = 'Some input that this change does not touch was not read. -o wide lists it.'
+  return [
+    ...warnings.flatMap((finding) => field('Warning', wordFinding(finding))),
+    ...(isBrief
+      ? field('Note', warnings.length < findings.length || hosts.length > 0 ? [note] : [])
+      : layOutDownload(`${layout.command}${shellCommand` --base ${layout.base}`}`, hosts)),
+  ]
 }
 
 function wordHeadline(
@@ -160,8 +172,7 @@ function wordHeadline(
       ([effect, { length }]) => `The change ${effect} access in ${counted(length, 'rule')}.`,
     ),
   ].filter((text) => text !== false)
-  const problems = items.length === 0 ? [] : [`${counted(items.length, 'item')} to decide.`]
-  if (effects.length + problems.length > 0) return [...problems, ...effects, ...wordCautions(summary, access)]
+  if (effects.length + items.length > 0) return [...effects, ...wordCautions(summary, access)]
   if (summary.accepted.length > 0) return [`The change accepts ${counted(summary.accepted.length, 'risk')}.`]
   if (policies.length > 0)
     return [
@@ -336,40 +347,18 @@ const headings: Partial<Record<ChangeItem['kind'], string>> = {
   unseen: 'Not known to be safe',
 }
 
-function layOutProblems(items: readonly ChangeItem[], isWide: boolean): readonly Block[] {
+/** The repairs above take the place of the choices, which only `-o wide` lists. */
+function layOutProblems(items: readonly ChangeItem[], { isWide, command }: ChangeLayout): readonly Block[] {
+  const layOutBriefly = (block: ItemBlock): ItemBlock => ({
+    kind: 'item',
+    title: block.title,
+    facts: block.facts
+      .filter(({ pattern }) => pattern === undefined)
+      .map((fact) => (fact.command?.startsWith('--') ? { ...fact, command: `${command} ${fact.command}` } : fact)),
+    choices: [],
+  })
   return [...groupBy(items, ({ kind }) => kind)].flatMap(([kind, own]): readonly Block[] => [
     { kind: 'heading', text: headings[kind] ?? kind },
-    ...own.map((item) => layOutItem({ item, period: null }, isWide)),
+    ...own.map((item) => layOutItem({ item, period: null }, isWide)).map((one) => (isWide ? one : layOutBriefly(one))),
   ])
-}
-
-/**
- * Lays out the commands that decide or accept the items.
- * Only the repairs of declared calls name their ids, because every other item is worth reading.
- */
-function layOutNextSteps(
-  items: readonly ChangeItem[],
-  { command, base, directory = 'DIR', lineOptions = '' }: ChangeLayout,
-  isUnrecorded: boolean,
-): readonly Block[] {
-  // With a record, only a review can accept a workload that has none.
-  const linePlace = isUnrecorded ? placeOf(directory) + lineOptions : undefined
-  const acceptable = items.filter(({ isAcceptable }) => isAcceptable).map(({ id }) => id)
-  const needsEdit = items.some(({ isAcceptable, choices }) =>
-    choices.some(({ verb }) => !isAcceptable || verb !== 'allow'),
-  )
-  const deciding = commandList('To decide', 'Add the flags of a choice to this command, which edits the policies:', [
-    command,
-  ])
-  const accepting: Block = {
-    kind: 'commands',
-    label: 'To accept',
-    ...(acceptable.length < items.length && { intro: `Only for ${joinWithLimit(acceptable, 5)}:` }),
-    commands: [`${command}${shellCommand` --base ${base}`} --allow ID --reason TEXT`],
-  }
-  return [
-    ...layOutDeclaredRepair(items, { command, linePlace }),
-    ...(needsEdit ? deciding : []),
-    ...(acceptable.length > 0 ? [accepting] : []),
-  ]
 }

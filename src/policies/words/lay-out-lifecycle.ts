@@ -1,18 +1,10 @@
-/** What the review of a change says about a deleted, renamed or moved workload and about a new namespace, with one command for each. */
+/** What the review of a change says about a deleted, renamed or moved workload. */
 
-import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { RenamedWorkload, WorkloadRemoved } from '#policies/change/codes/workload-removed'
-import type { MovedWorkload } from '#policies/change/removed-workloads'
 import type { ChangeReview } from '#policies/change/review-change'
 import { type Block, type CodeWords, commandList, labeled, note, why } from './layout'
-import {
-  layOutRemovalsAfterRollout,
-  oldLabelsFlag,
-  placeOf,
-  removeWorkloadCommand,
-  renameFlag,
-} from './lifecycle-words'
+import { layOutRemovalsAfterRollout, oldLabelsFlag, placeOf, renameFlag } from './lifecycle-words'
 import { firstLines } from './phrases'
 
 export function wordRemovedWorkload({ connections, candidates }: WorkloadRemoved): CodeWords {
@@ -27,38 +19,11 @@ export function wordRemovedWorkload({ connections, candidates }: WorkloadRemoved
   }
 }
 
-export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, directory = 'DIR'): readonly Block[] {
+/** The steps for a rename that fails nothing. */
+export function layOutLifecycleSteps({ renamed = [] }: ChangeReview, directory = 'DIR'): readonly Block[] {
   const compile = (flags: string): string => `portolan policy compile${placeOf(directory)}${flags}`
-  const layOutRename = (move: MovedWorkload): readonly Block[] =>
-    commandList(
-      'If renamed',
-      `This gives ${move.successor} the lines of ${move.former}, which stay for the old pods:`,
-      [compile(renameFlag(move) + oldLabelsFlag(move.oldLabels))],
-    )
-
-  const situations = items.map(({ facts: [situation] }) => situation)
-  const removed = situations.filter((situation) => situation.kind === 'workload-removed')
-  const open = situations.flatMap((situation) => (situation.kind === 'namespace-open' ? situation.namespaces : []))
-  const moves = situations.flatMap((situation) => (situation.kind === 'client-replaced' && situation.move) || [])
-  const replacements = situations.flatMap((situation) =>
-    situation.kind === 'client-replaced' ? situation.replacements.slice(0, 3) : [],
-  )
   const withoutLines = renamed.filter(({ hasLines }) => !hasLines)
   return [
-    ...replacements.flatMap(layOutRename),
-    ...removed.flatMap(({ workload, candidates, oldLabels }) => [
-      ...candidates
-        .slice(0, 3)
-        .flatMap((successor) => layOutRename({ former: workload, successor, ...(oldLabels && { oldLabels }) })),
-      ...commandList('If deleted', `This deletes every line, rule and policy of ${workload}:`, [
-        removeWorkloadCommand({ workload, oldLabels }, directory),
-      ]),
-    ]),
-    ...moves.flatMap((move) =>
-      commandList('If moved', `This gives ${move.successor} the lines that select ${move.former}:`, [
-        compile(renameFlag(move) + oldLabelsFlag(move.oldLabels)),
-      ]),
-    ),
     ...commandList(
       'Renamed',
       `The rules still match ${joinWithLimit(
@@ -72,11 +37,6 @@ export function layOutLifecycleSteps({ items, renamed = [] }: ChangeReview, dire
         hasLines && !isSettled ? { workload: former, oldLabels } : [],
       ),
       directory,
-    ),
-    ...commandList(
-      'To close',
-      'This writes the default deny, allows the declared calls, and offers a trial:',
-      open.length === 0 ? [] : [compile(open.map((name) => shellCommand` --close ${name}`).join(''))],
     ),
   ]
 }

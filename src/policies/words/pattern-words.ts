@@ -196,7 +196,7 @@ export function wordOpenNamespace({ namespaces, isSeries, isNew }: NamespaceOpen
       ...(isSeries ? [note('these namespaces replace each other, so one decision covers the next ones')] : []),
       fixWithFlags(
         isNew
-          ? 'to close it, run the command under To close'
+          ? 'to close it, run the command under Fix'
           : `to close it, review the directory with -A ${flags.join(' ')}`,
         'to close it, select it under Scope',
       ),
@@ -306,8 +306,6 @@ export function layOutChangedPatterns({
   lifted,
   narrowed,
   guaranteed,
-  allowed,
-  withdrawn,
   stillViolated,
 }: ChangedPatterns): readonly Block[] {
   return [
@@ -317,10 +315,6 @@ export function layOutChangedPatterns({
         withReason(`never ${guarantee} gets the exception ${pattern}`, reason),
       ),
       ...guaranteed.map(({ pattern, reason }) => withReason(`never ${pattern} is new`, reason)),
-    ]),
-    ...field('Stated', [
-      ...allowed.map(({ pattern, reason }) => withReason(`${pattern} is allowed`, reason)),
-      ...withdrawn.map(({ pattern }) => `${pattern} is withdrawn`),
     ]),
     ...field(
       'Warning',
