@@ -24,6 +24,9 @@ inputs:
   review-changes:
     description: Also judge what the change does to network access, with these arguments of `portolan policy review`. `true` judges every namespace of `path`. Without a broker or flows, it checks no traffic.
     default: ""
+  comment:
+    description: Keep the result of `review-changes` in one comment on the pull request. The job needs the permission `pull-requests` with write access.
+    default: "false"
   apply:
     description: Run only `portolan policy apply --yes` with these arguments, such as `policies --context production`. `true` applies `path`. It refuses the job of a pull request, and never ends a trial.
     default: ""
@@ -90,7 +93,18 @@ runs:
         INPUT_BASE: ${{ inputs.base }}
         INPUT_DOWNLOAD: ${{ inputs.download }}
         EVENT_BASE: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
+        PORTOLAN_HOMEPAGE: ${{ github.server_url }}/${{ github.action_repository }}
       run: bash "$GITHUB_ACTION_PATH/scripts/action/review.sh" changes
+    - name: Comment on the pull request
+      if: ${{ !cancelled() && inputs.comment == 'true' }}
+      shell: bash
+      env:
+        INPUT_PATH: ${{ inputs.path }}
+        INPUT_REVIEW: ${{ inputs.review-changes }}
+        SUMMARY_FILE: ${{ steps.review-changes.outputs.summary-file }}
+        PULL_NUMBER: ${{ github.event.pull_request.number }}
+        COMMENT_TOKEN: ${{ github.token }}
+      run: bash "$GITHUB_ACTION_PATH/scripts/action/comment.sh"
     - name: Apply the policies
       id: apply
       if: ${{ inputs.apply != '' }}

@@ -3,9 +3,17 @@
 # With the argument `changes`, it judges only the change from the base.
 set -euo pipefail
 
+# The step that comments reads the file.
+summarize() {
+  local file
+  file=$(mktemp "$RUNNER_TEMP/portolan.XXXXXX")
+  printf '%s\n' "$1" | tee "$file" >>"$GITHUB_STEP_SUMMARY"
+  echo "summary-file=$file" >>"$GITHUB_OUTPUT"
+}
+
 fail() {
   echo "::error::$1"
-  printf '**Portolan did not review the policies:** %s\n' "$1" >>"$GITHUB_STEP_SUMMARY"
+  summarize "**Portolan did not review the policies:** $1"
   exit 2
 }
 
@@ -59,7 +67,7 @@ if [ -n "${PORTOLAN_TOKEN:-}" ]; then
 fi
 echo "status=$status" >>"$GITHUB_OUTPUT"
 # GitHub rejects a summary of more than 1 MiB, and a character can have three bytes.
-printf '%s\n' "${summary:0:330000}" >>"$GITHUB_STEP_SUMMARY"
+summarize "${summary:0:330000}"
 # The review quotes the files, whose text must not be read as workflow commands.
 token=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
 printf '::stop-commands::%s\n%s\n::%s::\n' "$token" "$log" "$token"

@@ -1,8 +1,11 @@
 /** Runs the GitHub Action on repositories that have only manifests. */
+import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { json } from 'node:stream/consumers'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { buildProgram } from '../broker/broker-process'
 import { application, git, openPullRequest, runAction } from './run-action'
 
@@ -104,4 +107,56 @@ test('with review-changes, only the change is judged, and it cannot allow a host
   expect(cut).toMatchObject({ code: 1, summary: expect.stringContaining('desk/web → desk/db:5432') })
   const hosts = await run({ '.portolan.yaml': 'allowedHosts: [localhost]\n' }, 'true')
   expect(hosts).toMatchObject({ code: 2, log: expect.stringContaining('requires allowedHosts') })
+})
+
+/** Keeps the comments of one pull request as GitHub's API does. Only the token `write` may change them. */
+async function serveComments(comments: { id: number; body: string; user: { login: string } }[]) {
+  const server = createServer(async (request, response) => {
+    const { pathname, searchParams } = new URL(request.url, 'http://localhost')
+    const [, id] = /^\/repos\/shop\/deploy\/issues\/(?:7\/comments|comments\/(\d+))$/.exec(pathname)
+    if (request.method === 'GET') {
+      const start = (Number(searchParams.get('page')) - 1) * 100
+      return response.end(JSON.stringify(comments.slice(start, start + 100)))
+    }
+    if (request.headers.authorization !== 'Bearer write') return response.writeHead(403).end()
+    const { body } = await json(request)
+    if (request.method === 'PATCH') comments.find((one) => one.id === Number(id)).body = body
+    else comments.push({ id: 1000, body, user: { login: 'github-actions[bot]' } })
+    return response.end('{}')
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  return `http://127.0.0.1:${server.address().port}`
+}
+
+test('with comment, the pull request keeps one comment, and without the permission only the summary', async () => {
+  const comments = Array.from({ length: 100 }, (_, id) => ({ id, body: 'Looks good', user: { login: 'author' } }))
+  const env = { GITHUB_API_URL: await serveComments(comments), GITHUB_REPOSITORY: 'shop/deploy' }
+  const closed = readFileSync('test/review-files/repos/applied.yaml', 'utf8')
+  const files = { 'p/all.yaml': closed, 'p/web.yaml': application('web') }
+  const run = (change: Record<string, string>, token: string) =>
+    runAction(openPullRequest(directory, { base: files, change }), {
+      inputs: { path: 'p', 'review-changes': 'true', comment: 'true' },
+      context: {
+        'github.token': token,
+        'github.event.pull_request.number': '7',
+        'github.server_url': 'https://github.example',
+        'github.action_repository': 'net/portolan',
+      },
+      env,
+    })
+  const failed = await run({ 'p/all.yaml': '' }, 'write')
+  expect(failed.code, failed.log).not.toBe(0)
+  expect(comments.slice(100)).toMatchObject([{ body: expect.stringContaining('github.example/net/portolan') }])
+
+  comments[0].body = comments[100].body
+  expect(await run({ 'README.md': 'text' }, 'write')).toMatchObject({ code: 0 })
+  expect(comments.slice(100)).toMatchObject([{ body: expect.stringContaining('### READY') }])
+  expect(comments[0].body).not.toContain('### READY')
+
+  expect(await run({ 'README.md': 'text' }, 'read')).toMatchObject({
+    code: 0,
+    log: expect.stringContaining('pull-requests: write'),
+    summary: expect.stringContaining('### READY'),
+  })
 })

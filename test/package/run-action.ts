@@ -63,21 +63,29 @@ export async function runAction(
     ),
     ...context,
   }
-  const evaluate = (expression: string): string =>
-    (expression.match(/[\w.-]+/g) ?? []).map((name) => values[name]).find(Boolean) ?? ''
+  const evaluate = (text: string): string =>
+    text.replaceAll(/\$\{\{(.*?)\}\}/g, (_, expression: string) => {
+      const names = expression.match(/[\w.-]+/g) ?? []
+      return (
+        names.map((name) => values[name] ?? outputs()[name.replace(/^steps\..*\.outputs\./, '')]).find(Boolean) ?? ''
+      )
+    })
   const files = ['GITHUB_PATH', 'GITHUB_OUTPUT', 'GITHUB_STEP_SUMMARY'].map(
     (name) => [name, join(temporary, name)] as const,
   )
   for (const [, path] of files) writeFileSync(path, '')
   const read = (name: string): string => readFileSync(join(temporary, name), 'utf8')
+  const outputs = (): Values =>
+    Object.fromEntries([...read('GITHUB_OUTPUT').matchAll(/^(.+?)=(.*)$/gm)].map(([, name, value]) => [name, value]))
   let [code, log] = [0, '']
   const isSkipped = (condition = ''): boolean => {
-    const [, name, operator] = /(inputs\.[\w-]+) ([!=])= ''/.exec(condition) ?? []
-    return name !== undefined && (values[name] === '') !== (operator === '=')
+    if (code !== 0 && !condition.includes('!cancelled()')) return true
+    const [, name, operator, value] = /(inputs\.[\w-]+) ([!=])= '(\w*)'/.exec(condition) ?? []
+    return name !== undefined && (values[name] === value) !== (operator === '=')
   }
   const [shell, ...words] = [...(netns === undefined ? [] : ['ip', 'netns', 'exec', netns]), 'bash', '-eo', 'pipefail']
   for (const { run, if: condition, env: own = {} } of action.runs.steps) {
-    if (run === undefined || code !== 0 || isSkipped(condition)) continue
+    if (run === undefined || isSkipped(condition)) continue
     const variables = {
       ...Object.fromEntries([...files, ...Object.entries(own).map(([name, text]) => [name, evaluate(text)])]),
       PATH: `${read('GITHUB_PATH').replaceAll('\n', ':')}${process.env.PATH}`,
@@ -91,15 +99,15 @@ export async function runAction(
       RUNNER_ARCH: process.arch.toUpperCase(),
       ...env,
     }
-    code = await new Promise((done) => {
+    const status: number = await new Promise((done) => {
       execFile(shell, [...words, '-c', run], { cwd: pull.workspace, env: variables }, (error, out, err) => {
         log += out + err
         done(Number(error?.code ?? 0))
       })
     })
+    code ||= status
   }
-  const outputs = [...read('GITHUB_OUTPUT').matchAll(/^(.+?)=(.*)$/gm)].map(([, name, value]) => [name, value])
-  return { code, log, summary: read('GITHUB_STEP_SUMMARY'), outputs: Object.fromEntries(outputs) }
+  return { code, log, summary: read('GITHUB_STEP_SUMMARY'), outputs: outputs() }
 }
 
 /** A Deployment and a Service that selects the pods with `selected`. */
