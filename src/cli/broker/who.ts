@@ -13,7 +13,8 @@ import { listPageSchema } from '#wire/schema-parts'
 import type { CommandContext, ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
 import { isDataFormat, outputOption, printData } from '../output'
-import { addBrokerOrContextOptions, type BrokerClient, type BrokerFlags, openBrokerClient } from './broker-client'
+import { type BrokerClient, type BrokerFlags, openBrokerClient } from './broker-client'
+import { addBrokerOrContextOptions } from './broker-or-context'
 
 type WhoFlags = BrokerFlags & { readonly at?: string; readonly output: 'text' | 'wide' | 'json' | 'yaml' }
 

@@ -25,9 +25,9 @@ import { shortNameOf } from '#policies/review/allowed-steps'
 import { isPlatformNamespace } from '#policies/trial/platform-namespaces'
 import { type Change, withPolicies } from './assess-change'
 import { isRetired, isWorse } from './cut-items'
+import { sharedLineFinder } from './inherited-access'
 import { closedDirections } from './isolation'
 import { isScaledDown } from './service-pods'
-import { sharedLineFinder } from './shared-lines'
 
 export type ChangedAccess = MatrixChange & {
   /** The short names of its ends, such as `shop/db`. An address has none. */

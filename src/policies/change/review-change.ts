@@ -1,22 +1,19 @@
 /** The query of `policy review --base`: what a change opens and closes, and what it breaks. */
 
-import { type Finding, printRef } from '#base/finding'
+import type { Finding } from '#base/finding'
 import { groupBy } from '#base/group-by'
-import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
-import { skippedPolicyFindings } from '#diagnosis/context/platform/skipped-policies'
 import type { Directory } from '#flows/directory'
 import { printInstant } from '#flows/instant'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { addedConflictItems, type LineUncompiled } from '#policies/change/codes/line-uncompiled'
-import { reviewFinding } from '#policies/findings/review-findings'
 import { changedRejectedItems } from '#policies/items/codes/policy-rejected'
 import { foreignRecordItems } from '#policies/items/codes/record-foreign'
 import type { ListedItem } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
 import type { ChoiceLines } from '#policies/items/rows/shown-lines'
-import { needTitle, ownersOf } from '#policies/needs/need'
+import { ownersOf } from '#policies/needs/need'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { type DenialResult, resultOfDecision } from '#policies/review/checked-denials'
@@ -35,6 +32,7 @@ import { printSubject } from '#policies/trial/trial-marks'
 import { acceptItems } from './accept-items'
 import type { AccountEntry } from './account'
 import { assessChange, type Change } from './assess-change'
+import { changeNotes } from './change-notes'
 import { type ChangedAccess, changedAccess } from './changed-access'
 import { changedRowsOf } from './changed-lines'
 import { changedPatternItems, cutGroupItems, newOpenNamespaceItems, noChangedPatterns } from './changed-patterns'
@@ -64,7 +62,7 @@ import type { WorkloadLimited } from './codes/workload-limited'
 import type { RenamedWorkload, WorkloadRemoved } from './codes/workload-removed'
 import { removedWorkloadItems, renamedWorkloadsOf } from './codes/workload-removed'
 import { compareSides, type Difference } from './compare-sides'
-import { cutItems, dependsOnUnreadBase, isCut, uncomparedCutNote } from './cut-items'
+import { cutItems, dependsOnUnreadBase, uncomparedCutNote } from './cut-items'
 import { lineNotes } from './line-notes'
 import { lostEntranceItems } from './lost-entrances'
 import { newWorkloadItems } from './new-workloads'
@@ -328,7 +326,7 @@ function judge(
     findings: [
       ...(isUnrecorded ? openedAccessNotes(change, all) : []),
       ...objectNotes(applied),
-      ...notesOf(change),
+      ...changeNotes(change),
       ...untestedDenialNotes(change),
       ...untestedGuaranteeNotes(
         change,
@@ -365,51 +363,4 @@ function describeDecisions(
     const blocks = change === 'added' && (verb === 'deny' || verb === 'retire') && !isOffer
     return blocks ? { ...described, result: resultOfDecision(lingering.lasting, decision) } : described
   })
-}
-
-function notesOf(change: Change): readonly Finding[] {
-  const { states, changedSources, straySources, newDoubts, after, policies } = change
-  const { context, clusterNeeds, trials } = after.enforced
-  const note = (
-    code: Parameters<typeof reviewFinding>[0],
-    start: string,
-    names: readonly string[],
-  ): readonly Finding[] =>
-    names.length === 0 ? [] : [reviewFinding(code, { message: `${start}: ${joinWithLimit([...new Set(names)], 8)}` })]
-  const onTrial = [...(trials.length === 0 ? [] : clusterNeeds.all.values())].filter(
-    (need) => isCut(change, need, 'lasting') && !isCut(change, need, 'enforced'),
-  )
-  return [
-    ...(context.hasObjects
-      ? note('review.cluster-differs', 'the cluster does not have these policies as the base has them', states.drifted)
-      : note('review.weak-evidence', 'without --context or --from, these are not compared with the cluster', [
-          ...policies.keys(),
-        ])),
-    ...note(
-      'review.cluster-differs',
-      'nothing is known to prune these, so they remain in effect until you delete them',
-      states.unpruned,
-    ),
-    ...note(
-      'review.cluster-differs',
-      'a merge does not deploy these, so they allow nothing until you apply them',
-      states.undeployed,
-    ),
-    ...note('review.workload-removed', 'the change removes these workloads, so their connections count as ended', [
-      ...states.retired,
-    ]),
-    ...note('review.rule-stays', 'these connections lose their lines, but a rule still admits them', change.keptRules),
-    ...skippedPolicyFindings(context).filter(({ object }) => object && policies.has(printRef(object))),
-    ...note('review.needs-trial', 'these connections will work only until a trial ends', onTrial.map(needTitle)),
-    ...note(
-      'review.not-read',
-      'changed, and not read',
-      [...changedSources, ...straySources].map(({ name }) => name),
-    ),
-    ...note(
-      'review.not-read',
-      'the files of these namespaces cannot all be evaluated',
-      newDoubts.map(({ namespace }) => namespace),
-    ),
-  ]
 }

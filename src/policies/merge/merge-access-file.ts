@@ -47,10 +47,10 @@ function onlyIn(decisions: readonly RowDecision[], others: readonly RowDecision[
   return decisions.filter(({ key }) => !keys.has(key))
 }
 
-type Versions = Readonly<Record<'base' | 'ours' | 'theirs', readonly RowDecision[]>>
+type MergedVersions = Readonly<Record<'base' | 'ours' | 'theirs', readonly RowDecision[]>>
 
 /** Finds the connections that both sides have changed, and for which they now have different decisions. */
-function findDisputes(path: string, { base, ours, theirs }: Versions): readonly Dispute[] {
+function findDisputes(path: string, { base, ours, theirs }: MergedVersions): readonly Dispute[] {
   const changesOf = (side: readonly RowDecision[]): readonly RowDecision[] => [
     ...onlyIn(side, base),
     ...onlyIn(base, side),

@@ -13,10 +13,10 @@ export type UnmergedFile = {
   readonly theirs: string
 }
 
-type Side = 'ours' | 'theirs'
+type MergeSide = 'ours' | 'theirs'
 
 /** The section of a conflict that each marker starts. */
-const sections: Readonly<Record<string, Side | 'base' | 'common'>> = {
+const sections: Readonly<Record<string, MergeSide | 'base' | 'common'>> = {
   '<': 'ours',
   '|': 'base',
   '=': 'theirs',
@@ -28,7 +28,7 @@ export function hasMarkers(text: string): boolean {
 }
 
 /** Returns the text without its markers, and with these sides of each conflict. */
-export function keepSides(text: string, sides: readonly Side[]): string {
+export function keepSides(text: string, sides: readonly MergeSide[]): string {
   const kept: string[] = []
   let section: string = 'common'
   for (const row of rowsOf(text)) {

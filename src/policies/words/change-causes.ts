@@ -9,17 +9,17 @@ import { canBeCompiled } from './changed-line-words'
 import { itemMeanings } from './item-meanings'
 
 /** One repair settles all of its `items` and their `consequences`, which are not shown. */
-export type Cause = {
+export type ChangeCause = {
   readonly kind: 'compile' | 'labels' | 'calls' | 'other'
   readonly items: readonly [ChangeItem, ...ChangeItem[]]
   readonly consequences: readonly ChangeItem[]
 }
 
 /** Returns the causes, and first those whose repair can change the others. */
-export function causesOf(change: ChangeReview): readonly Cause[] {
-  const causes: Cause[] = []
+export function causesOf(change: ChangeReview): readonly ChangeCause[] {
+  const causes: ChangeCause[] = []
   let left = change.items
-  const take = (kind: Cause['kind'], isOwn: (item: ChangeItem) => boolean): void => {
+  const take = (kind: ChangeCause['kind'], isOwn: (item: ChangeItem) => boolean): void => {
     const [first, ...others] = left.filter(isOwn)
     if (first === undefined) return
     const items = [first, ...others] as const
@@ -75,7 +75,7 @@ function endsOf(title: string): readonly string[] {
 }
 
 /** The sentence is for a reader who does not know Portolan, so it says what happens to the traffic. */
-export function wordBreak({ kind, items, consequences }: Cause, { relabeled = [] }: ChangeReview): string {
+export function wordBreak({ kind, items, consequences }: ChangeCause, { relabeled = [] }: ChangeReview): string {
   const cuts = kind === 'other' ? consequences.filter(({ code }) => code === 'connection-denied') : []
   const [{ title, code, facts } = items[0], ...others] = cuts.length > 0 ? cuts : items
   const [situation] = facts

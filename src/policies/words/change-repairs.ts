@@ -9,7 +9,7 @@ import type { ChangeItem, ChangeReview } from '#policies/change/review-change'
 import { typedConnectionOf } from '#policies/check/verdict'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { canBeProposed, type ReviewChoice } from '#policies/review/describe-item'
-import type { Cause } from './change-causes'
+import type { ChangeCause } from './change-causes'
 import { wordRisk } from './choice-words'
 import { orderedChoices, wordChoice, wordItem } from './item-words'
 import { oldLabelsFlag, placeOf, removeWorkloadCommand, renameFlag } from './lifecycle-words'
@@ -32,7 +32,7 @@ export type RepairSetting = {
   readonly directory?: string | undefined
 }
 
-export function repairsOf(cause: Cause, change: ChangeReview, setting: RepairSetting): readonly Repair[] {
+export function repairsOf(cause: ChangeCause, change: ChangeReview, setting: RepairSetting): readonly Repair[] {
   const { directory = 'DIR', lineOptions = '' } = setting
   const compile = `portolan policy compile${placeOf(directory)}${lineOptions}`
   switch (cause.kind) {
@@ -57,7 +57,7 @@ export function repairsOf(cause: Cause, change: ChangeReview, setting: RepairSet
 /** More commands than this take longer than one review with their ids. */
 const maxCommands = 10
 
-function repairsOfCalls(items: Cause['items'], setting: RepairSetting): readonly Repair[] {
+function repairsOfCalls(items: ChangeCause['items'], setting: RepairSetting): readonly Repair[] {
   const proposed = items.flatMap((item) => {
     const choice = item.choices.find(({ verb }) => verb === 'allow')
     return choice !== undefined && canBeProposed(choice) && !mayBeIntruder(item) ? { item, choice } : []
@@ -181,7 +181,7 @@ function editOf(item: ChangeItem): Repair {
 }
 
 function choicesOf(
-  { items: [item], consequences }: Omit<Cause, 'kind'>,
+  { items: [item], consequences }: Omit<ChangeCause, 'kind'>,
   { command, base }: RepairSetting,
 ): readonly Repair[] {
   const accepted = [item, ...consequences].filter(({ isAcceptable }) => isAcceptable).map(({ id }) => ` --allow ${id}`)

@@ -2,7 +2,7 @@
 
 import { accessFile } from '#policies/access/access-line'
 import type { ChangeReview } from '#policies/change/review-change'
-import { type Cause, wordBreak } from './change-causes'
+import { type ChangeCause, wordBreak } from './change-causes'
 import { type Repair, type RepairSetting, repairsOf } from './change-repairs'
 import { type Block, field } from './layout'
 import { counted, firstLines } from './phrases'
@@ -11,7 +11,7 @@ const [maxCauses, maxAlternatives, maxLines] = [3, 3, 10]
 
 /** The verdict has the sentence of the first cause. */
 export function layOutRepairs(
-  causes: readonly Cause[],
+  causes: readonly ChangeCause[],
   change: ChangeReview,
   setting: RepairSetting & { readonly isWide: boolean },
 ): readonly Block[] {
