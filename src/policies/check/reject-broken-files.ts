@@ -16,7 +16,7 @@ import { knownDecisions } from '#policies/reconcile/settle-lines'
 import type { PolicyFolder } from '#policies/reconcile/target'
 import { folderOf, policiesOfFolder } from '#policies/reconcile/target'
 import type { StoredRow } from '#policies/store/access-file'
-import { accessFormat } from '#policies/store/access-file'
+import { accessFormat, needsNamespaceLine } from '#policies/store/access-file'
 import { copiesOf } from '#policies/store/copied-decisions'
 import type { StoredFile } from '#policies/store/decision-store'
 import { homeFileOf, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
@@ -63,12 +63,12 @@ function dividedNamespacesOf(workspace: Workspace): readonly FileProblem[] {
   })
 }
 
-/** A file governs only its namespaces, unless it has none. */
+/** A file governs only its namespaces. A file without any passes on only its denials and its stated lines. */
 function misplacedLinesOf(workspace: Workspace): readonly FileProblem[] {
   return ownFilesOf(storeOf(workspace)).flatMap((file) => {
     const { namespaces, rows } = parseAccessOf(file)
-    if (namespaces.length === 0) return []
-    return rows.flatMap((stored) => {
+    const candidates = namespaces.length === 0 ? rows.filter(needsNamespaceLine) : rows
+    return candidates.flatMap((stored) => {
       const ends = namespacesOfRow(stored)
       if (ends.some((end) => namespaces.some((name) => matchesGlob(end, name)))) return []
       const meant = [...workspace.keys()].filter(
@@ -77,7 +77,7 @@ function misplacedLinesOf(workspace: Workspace): readonly FileProblem[] {
       const homes = meant.flatMap((name) => accessFileOf(workspace, name) ?? [])
       if (homes.length === 0 || homes.some((home) => hasRow(home, stored))) return []
       const paths = [...new Set(homes.map(({ path }) => accessPathOf(path)))]
-      const message = `${stored.place}: this file governs ${namespaces.join(' and ')}, so its line for ${printRowSet(stored.row)} has no effect; move it to ${paths.join(' and ')}`
+      const message = `${stored.place}: this file governs ${namespaces.join(' and ') || 'no namespace'}, so its line for ${printRowSet(stored.row)} has no effect; move it to ${paths.join(' and ')}`
       return { namespaces: [...meant, ...namespaces], message }
     })
   })

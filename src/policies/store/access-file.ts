@@ -156,13 +156,18 @@ export function expandOutline(
   }
 }
 
+/** True for a wait, and for an `allow` line that is not a stated pattern. Only the file of a namespace or an included file gives it rules. */
+export function needsNamespaceLine({ row, patterns }: StoredRow): boolean {
+  return row.verb !== 'deny' && patterns.length === 0
+}
+
 /** A person who starts a file need not type its format. Every release has written one, so other files have lost it. */
 function formatOfTypedFile(statements: readonly Statement[], path: string): number {
   if (statements.some(isOlderRow))
     throw badRequest(`${path} lacks its format line; restore the file from version control`)
   if (!statements.some(({ verb }) => verb === 'namespace'))
     throw badRequest(
-      `${path} closes no namespace; add a line such as "namespace shop". If its lines are for the namespaces below it, add the line "format ${accessFormat}"`,
+      `${path} closes no namespace; add a line such as "namespace shop". If clusters share its lines, or they are for the namespaces below it, add the line "format ${accessFormat}"`,
     )
   return accessFormat
 }

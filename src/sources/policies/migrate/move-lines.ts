@@ -2,6 +2,7 @@
 
 import { undefinedOnError } from '#base/failure'
 import { portableNameOf } from '#base/portable-name'
+import { needsNamespaceLine } from '#policies/store/access-file'
 import { parseAccessOf } from '#policies/store/decision-store'
 import { accessPathOf, decisionsFile, isDecisionsFile } from '#policies/store/decisions'
 import { addDecisionLines } from '#policies/store/decisions-text'
@@ -27,10 +28,10 @@ export function moveLines(
   const includes: string[] = []
   for (const path of earlierFilesOf(cluster)) {
     const file = { path, text: readOriginal(path), access: readOriginal(accessPathOf(path)) }
-    const stated = parseAccessOf(file).namespaces
+    const { namespaces: stated, rows } = parseAccessOf(file)
     const [namespace, second] = stated.length > 0 ? stated : setting.namespacesIn(dirname(path))
     const isShared = setting.clusters.some((other) => other !== cluster && earlierFilesOf(other).includes(path))
-    if (namespace === undefined && isShared) {
+    if (namespace === undefined && (isShared || rows.some(needsNamespaceLine))) {
       includes.push(relative(directory, dirname(path)))
       copyLinesOfOneCluster(draft, file.text, join(directory, decisionsFile))
       continue
