@@ -271,6 +271,57 @@ describe("a compile of one team's folder", () => {
   })
 })
 
+test.each(['wait shop/web -> shop/db:5432', 'allow shop/web -> shop/db:5432 | date=2026-12-16 owner=front'])(
+  'the file above the namespaces is refused with "%s", which would get no rule',
+  async (line) => {
+    const { policy, write } = await compiledPlain()
+    write('policies/portolan-access.txt', `format 3\n${line}\n`)
+    for (const command of ['compile', 'compile --check', 'print'])
+      expect(await policy(`${command} ./policies`)).toMatchObject({
+        code: 2,
+        text: expect.stringContaining('has no effect; move it to policies/shop/portolan-access.txt'),
+      })
+  },
+)
+
+describe('a cluster that has closed no namespace', () => {
+  test('does not fail the compile of all clusters', async () => {
+    const { policy } = await compiledPlain()
+    await policy('init ./production --manifests ./apps')
+    for (const command of ['compile ./', 'compile --check ./']) expect(await policy(command)).toMatchObject({ code: 0 })
+    expect(await policy('compile ./production')).toMatchObject({
+      code: 2,
+      text: expect.stringContaining('--close NAMESPACE'),
+    })
+  })
+
+  test('is not one that has lost its access files', async () => {
+    const { policy, path } = await compiledPlain()
+    await policy('init ./production --manifests ./apps')
+    for (const name of ['shop', 'test']) rmSync(path(`policies/${name}/portolan-access.txt`))
+    expect(await policy('compile --check ./')).toMatchObject({ code: 2 })
+  })
+})
+
+test('a block that a policy of the manifests defeats does not blame another cluster', async () => {
+  const repository = await compiledPlain()
+  addOpenPolicy(repository, 'apps/shop')
+  const { code, text } = await repository.policy('block shop/web shop/db ./policies')
+  expect(code).toBe(1)
+  expect(text).not.toContain('Another cluster')
+})
+
+test('a chart that the repository does not deploy leaves a guarantee known', async () => {
+  const { policy, path } = clusterCase()
+  cpSync('charts/portolan', path('charts/portolan'), { recursive: true })
+  const review = 'review ./policies -n shop --flows samples/review/flows.jsonl --from samples/review/cluster.yaml'
+  await policy(`${review} --deny 548c4bc7 --deny febf6d34 --allow usual`)
+  expect(await policy(`${review} --never *->shop/db:22`)).toMatchObject({
+    code: 0,
+    text: expect.stringContaining('never * -> shop/db:22 holds'),
+  })
+})
+
 describe('an included file', () => {
   async function including(line: string): Promise<ClusterCase> {
     const repository = await compiledPlain()
@@ -300,6 +351,14 @@ describe('an included file', () => {
     write('shared/portolan-access.txt', 'format 3\ndeny shop/web -> shop/db:5432\n')
     expect(await policy('compile ./policies')).toMatchObject({ code: 0 })
     expect(opensDatabase(repository)).toEqual([false, false])
+  })
+
+  test('has a directory that stands for the clusters that include it', async () => {
+    const repository = await including('allow shop/web -> shop/db:5432')
+    await repository.policy('init ./production --manifests ./apps --include ./shared')
+    expect(await repository.policy('compile --check ./shared')).toMatchObject({ code: 1 })
+    expect(await repository.policy('compile ./shared')).toMatchObject({ code: 0 })
+    expect(opensDatabase(repository)).toEqual([true, true])
   })
 
   test('has a wait that one cluster can block for itself', async () => {

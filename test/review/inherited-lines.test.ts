@@ -68,3 +68,31 @@ test('one declared port of a new line does not hide an undeclared one', async ()
   const { policy } = await overlayWith('')
   expect((await policy('allow', 'shop/api', 'shop/db:5432,9999')).code).toBe(3)
 })
+
+test('the migration of a base with one overlay gives its wait rules, and keeps its lines from a removal', async () => {
+  const { write, run } = statedCluster({ workloads: [], calls: [] })
+  write('.git/HEAD', 'ref: refs/heads/main\n')
+  write('base/apps.yaml', deployment('web', 8080) + deployment('api', 8080) + deployment('db', 5432))
+  write('base/kustomization.yaml', 'resources: [apps.yaml]\n')
+  write('base/portolan-access.txt', 'format 3\nallow shop/web -> shop/api:8080\nwait shop/web -> shop/db:5432\n')
+  write('prod/kustomization.yaml', 'resources: [../base]\n')
+  write('prod/portolan-access.txt', 'namespace shop\n')
+  await run('policy', 'init', './policies', '--manifests', './prod')
+  expect(await run('policy', 'compile', './prod')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('portolan policy migrate'),
+  })
+  expect(await run('policy', 'migrate', './prod')).toMatchObject({ code: 0 })
+  expect(await run('policy', 'compile', './prod')).toMatchObject({ code: 0 })
+  const objects = ['--from', './prod', '--from', './policies']
+  expect(await run('policy', 'eval', 'shop/deploy/web', 'shop/deploy/db:5432', ...objects)).toMatchObject({ code: 0 })
+  expect(await run('policy', 'eval', 'shop/deploy/api', 'shop/deploy/db:5432', ...objects)).toMatchObject({ code: 1 })
+  for (const words of [
+    ['shop/web', 'shop/api'],
+    ['--workload', 'shop/api'],
+  ])
+    expect(await run('policy', 'remove', ...words, './prod')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('base/portolan-access.txt:2'),
+    })
+})

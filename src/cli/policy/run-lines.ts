@@ -63,20 +63,26 @@ export async function runLines(
   const isCompile = action.kind === 'compile' || action.kind === 'check'
   if (isCompile && directories.length > 1 && !namesObjects(flags))
     return runOnEachCluster(io, directories, flags.output, (own, directory, output) =>
-      runOnCluster(own, directory, { ...flags, output }, action),
+      runOnCluster(own, directory, { ...flags, output }, action, { mayBeEmpty: true }),
     )
   const directory = onlyClusterOf(given, directories)
   const claimed = isCompile ? namespacesOfFolder(given, directory) : undefined
-  return runOnCluster(io, directory, flags, action, claimed)
+  return runOnCluster(io, directory, flags, action, { claimed })
 }
 
-/** With `claimed`, the status is about those namespaces, and about the others only if their files are written. */
+type ClusterScope = {
+  /** The status is about these namespaces, and about the others only if their files are written. */
+  readonly claimed?: readonly string[] | undefined
+  /** One of several declared clusters need not have closed a namespace yet. */
+  readonly mayBeEmpty?: boolean
+}
+
 async function runOnCluster(
   io: Io,
   directory: string,
   flags: LinesFlags,
   action: LinesLayout['action'],
-  claimed?: readonly string[],
+  { claimed, mayBeEmpty = false }: ClusterScope,
 ): Promise<ExitCode> {
   let uid: string | undefined
   const onUid = (read: string | undefined): void => {
@@ -105,7 +111,7 @@ async function runOnCluster(
     io.onStep?.('reading the files')
     const opened = await openLines(directory, reading, action)
     const { store, workspace } = opened
-    if (!('connection' in action) && action.kind !== 'close') rejectEmptyDirectory(workspace, directory)
+    if (!('connection' in action) && action.kind !== 'close' && !mayBeEmpty) rejectEmptyDirectory(workspace, directory)
     io.onStep?.('compiling and checking the lines')
     const places = { directory, hasManifests: showsWorkloads(store.repository), ends, onUid, ...store.reading }
     const outcome = await withObjects(io, places, flags, (objects) => {
@@ -212,7 +218,7 @@ function rejectEmptyDirectory(workspace: Workspace, directory: string): void {
   const hasLines = ownFilesOf(storeOf(workspace)).some(({ access }) => access !== undefined)
   if (hasLines || olderNamespacesAmong(workspace, workspace.keys()).length > 0) return
   throw badArgument(
-    `${directory} has no ${accessFile}; name the directory of the policies, or write them with portolan policy review or portolan policy import`,
+    `${directory} has no ${accessFile}; name the directory of the policies, or write them with portolan policy review, policy import or policy compile --close NAMESPACE`,
   )
 }
 

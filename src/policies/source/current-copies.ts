@@ -1,6 +1,7 @@
 /** Keeps the copy of the decisions, in the annotation of each default deny, equal to the files. */
 
-import type { Meta } from '#objects/model/meta'
+import { printRef } from '#base/finding'
+import { type Meta, refOf } from '#objects/model/meta'
 import { carrierOf, hasSameLines, rejectOverfullCopy, wantedCopyOf } from '#policies/print/copy-decisions'
 import { writeCopy } from '#policies/print/write-copy'
 import { editPolicies } from '#policies/reconcile/edit-workspace'
@@ -23,7 +24,9 @@ export function withCurrentCopies(workspace: Workspace, namespaces: readonly str
 export function warningsOfCopies(workspace: Workspace, namespaces: readonly string[]): readonly LineWarning[] {
   const withShared = namespaces.filter((name) => {
     const input = workspace.get(name)
-    return input !== undefined && parseInput(name, input).shared.size > 0
+    const parsed = input && parseInput(name, input)
+    const carrier = parsed && carrierOf(parsed, name)
+    return carrier !== undefined && parsed?.shared.has(printRef(refOf(carrier))) === true
   })
   return [...outdatedCopiesOf(workspace, withShared).keys()].map((namespace) => ({ kind: 'copy-shared', namespace }))
 }

@@ -90,7 +90,7 @@ function noNamespaceError(workspace: Workspace, pattern: Pattern): Error {
   const names = [...new Set(podEndsOf(pattern).map(({ namespace }) => namespace))]
   const hint = names.map((name) => didYouMean(name, workspace.keys())).find((one) => one !== undefined)
   return badRequest(
-    `the directory has no policies for ${names.join(' or ')}${hint ?? '; name the directory that has them, or close that namespace with portolan policy review'}`,
+    `the directory has no policies for ${names.join(' or ')}${hint ?? '; name the directory that has them, or close that namespace with portolan policy review or policy compile --close'}`,
   )
 }
 

@@ -6,6 +6,7 @@ import { badArgument, undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { once } from '#base/memoize'
 import { directoryOf } from '#policies/files/policy-manifest'
+import { accessFormat } from '#policies/store/access-file'
 import type { StoredFile, StoreEntry } from '#policies/store/decision-store'
 import { parseAccessOf } from '#policies/store/decision-store'
 import {
@@ -73,7 +74,9 @@ export async function openDecisions(
     const file = read(join(folder, decisionsFile))
     const marker = declaration.marker?.path
     if ((file.text ?? file.access) === undefined)
-      throw badArgument(`${marker} includes ${folder}, which has no access file and no decisions file`)
+      throw badArgument(
+        `${marker} includes ${folder}, which has no access file and no decisions file; create ${accessPathOf(file.path)} with the line "format ${accessFormat}", or delete the include line`,
+      )
     if (namespacesOf(file).length > 0)
       throw badArgument(
         `${accessPathOf(file.path)} has a namespace line, so ${marker} cannot include it; delete that line`,

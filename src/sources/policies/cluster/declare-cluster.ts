@@ -82,7 +82,7 @@ function rejectIgnoredFiles(
     throw badArgument(
       `${markerPathOf(inner ?? directory)} is inside the cluster ${inner === undefined ? outer : directory}; move that directory out of it, or delete one marker`,
     )
-  if (marker === undefined) throw undeclared(directory, marked)
+  if (marker === undefined) throw undeclared(directory, files, root)
   rejectSharedOwner(marker, marked)
   const [stray] = strayFilesOf(files)
   if (stray !== undefined && !isMigrating)
@@ -91,7 +91,7 @@ function rejectIgnoredFiles(
         `${stray} belongs to no declared cluster, so its lines would be ignored.`,
         `If no cluster runs it, list it under exclude in ${join(root, settingsFileName)}.`,
         'Otherwise declare each further cluster with portolan policy init, and then move the files:',
-        `  portolan policy migrate${root === '.' ? '' : shellCommand` ${root}`}`,
+        migrateCommand(root),
       ].join('\n'),
     )
 }
@@ -104,12 +104,18 @@ export function strayFilesOf({ marked, texts }: PortolanFiles): readonly string[
   return outside.filter((path) => !included.includes(resolve(dirname(path))))
 }
 
-function undeclared(directory: string, marked: readonly string[]): Error {
+export function migrateCommand(root: string): string {
+  return `  portolan policy migrate${root === '.' ? '' : shellCommand` ${root}`}`
+}
+
+function undeclared(directory: string, files: PortolanFiles, root: string): Error {
+  const hasStrays = strayFilesOf(files).some((path) => isWithin(directory, path))
   return badArgument(
     [
-      `${directory} belongs to no declared cluster. The repository has ${joinWithLimit(marked, 5)}.`,
+      `${directory} belongs to no declared cluster. The repository has ${joinWithLimit(files.marked, 5)}.`,
       'Name one of those, or declare a further cluster with the manifests that it runs:',
       shellCommand`  portolan policy init ${directory} --manifests PATH`,
+      ...(hasStrays ? ["If a declared cluster already runs it, move Portolan's files:", migrateCommand(root)] : []),
     ].join('\n'),
   )
 }

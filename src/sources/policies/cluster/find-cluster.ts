@@ -29,7 +29,7 @@ export function onlyClusterOf(given: string, directories: readonly string[]): st
 }
 
 /**
- * Returns the marked directory in or above DIR, or else those below it, or else those whose manifests it has.
+ * Returns the marked directory in or above DIR, or else those below it, or else those that include it or whose manifests it has.
  * Without any, DIR stands for itself.
  */
 export async function findClusterDirectories(given: string): Promise<readonly string[]> {
@@ -40,6 +40,8 @@ export async function findClusterDirectories(given: string): Promise<readonly st
   const { root, marked, texts } = await listRepositoryAround(given)
   const below = marked.filter((directory) => isWithin(given, directory))
   if (below.length > 0) return below
+  const including = marked.filter((directory) => includesDirectory(directory, given))
+  if (including.length > 0) return including
   const isOfManifests = marked.length > 0 && !texts.some((path) => isWithin(given, path)) && hasManifests(given)
   const readers = isOfManifests ? marked.filter((directory) => readsManifestsIn(directory, given, root)) : []
   return readers.length > 0 ? readers : [given]
@@ -68,6 +70,10 @@ export function spelledLike(model: string, path: string): string {
 /** An empty directory is meant for a new cluster, even if another one reads the whole repository. */
 function hasManifests(directory: string): boolean {
   return (undefinedOnError(() => listRecursively(directory)) ?? []).some((path) => /\.(?:ya?ml|json)$/i.test(path))
+}
+
+function includesDirectory(directory: string, given: string): boolean {
+  return valuesOf(readMarker(directory)?.include).some((value) => resolve(directory, value) === resolve(given))
 }
 
 function readsManifestsIn(directory: string, given: string, root: string): boolean {

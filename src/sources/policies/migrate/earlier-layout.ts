@@ -7,6 +7,7 @@ import { isGenerated } from '#policies/files/policy-manifest'
 import { basename, dirname, join, resolve } from '#system/paths'
 import { isWithin } from '../../repository/boundary'
 import { entriesOfCluster, readsDirectory } from '../cluster/cluster-entries'
+import { migrateCommand } from '../cluster/declare-cluster'
 import { hasVersions, readsWholeRepository } from '../cluster/find-versions'
 import { parentsOf } from '../find-root'
 import { type EntryPoint, type GroupedRepository, piecesIn, slotsIn } from '../group-pieces'
@@ -93,7 +94,7 @@ function migrationSteps(repository: GroupedRepository): readonly string[] {
         : [],
     ),
     ...[...new Set(deployed.flatMap(chartsWithPolicies))].map((chart) => initOf(join(chart, 'policies'), [chart])),
-    `  portolan policy migrate${root === '.' ? '' : shellCommand` ${root}`}`,
+    migrateCommand(root),
   ]
 }
 
