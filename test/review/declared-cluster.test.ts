@@ -446,7 +446,7 @@ test('a cluster whose manifests are its root Application passes the review with 
   expect(await policy('allow shop/web pay/db:5432 ./policies/prod')).toMatchObject({ code: 0 })
   const { code, text } = await policy('review ./ --base ./../base')
   expect(code, text).toBe(3)
-  const [, id] = /--allow (\w{8}) Go on/.exec(text) ?? []
+  const [, id] = /--allow (\w{8}) --reason TEXT/.exec(text) ?? []
   await policy(`review ./policies/prod -A --base ./../base --allow ${id} --reason first`)
   expect(await policy('review ./ --base ./../base')).toMatchObject({ code: 0 })
 })
