@@ -1,5 +1,6 @@
 /** Writes the ends of a connection as the words of a row. A workload gets its name, and any other end its labels or its address. */
 
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
@@ -70,9 +71,16 @@ export function workloadOfOwner(
 ): WorkloadLine | undefined {
   if (selector === undefined) return undefined
   const { namespace, name, kind } = owner
-  const group = groupOfEnd(view.assessment, selector, undefined)
-  return { namespace, name, kind, selectors: [selector], group, ports: servedPortsOf(view.inventory, owner) }
+  return getOrAdd(knownWorkloads(view.assessment)(owner), printAccessEnd(selector), () => {
+    const group = groupOfEnd(view.assessment, selector, undefined)
+    return { namespace, name, kind, selectors: [selector], group, ports: servedPortsOf(view.inventory, owner) }
+  })
 }
+
+/** Each row of a workload asks for its line, and each new line is printed and parsed to test it. */
+const knownWorkloads = memoize((_assessment: Assessed['assessment']) =>
+  memoize((_owner: PodOwner) => new Map<string, WorkloadLine>()),
+)
 
 type SideOfRow = {
   readonly words: readonly EndWord[]

@@ -3,6 +3,7 @@
 import { undefinedOnError } from '#base/failure'
 import { isGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import { kindOfAlias } from '#objects/model/kind-aliases'
 import type { AccessEnd, SelectedPods } from '#policies/access/access'
@@ -133,7 +134,7 @@ export function wordOfWorkload(table: WorkloadTable, { namespace, name, kind }: 
 }
 
 /** False for a workload whose line could not be read again, such as one without labels. */
-export function isPrintableWorkload(line: WorkloadLine): boolean {
+export const isPrintableWorkload = memoize((line: WorkloadLine): boolean => {
   const isReadAgain = (text: string, at: number): boolean => {
     const parsed = undefinedOnError(() => parseWorkloadLine(text.replace(/^\w+ /, ''), '').line)
     const selector = line.selectors[at]
@@ -145,7 +146,7 @@ export function isPrintableWorkload(line: WorkloadLine): boolean {
     )
   }
   return line.selectors.length > 0 && printWorkloadLines(line).every(isReadAgain)
-}
+})
 
 export function isWordOf({ namespace, name, workloadKind }: WorkloadEnd, { pattern }: EndWord): boolean {
   return (
