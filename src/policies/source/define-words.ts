@@ -48,7 +48,7 @@ export function renewWorkloads(
   setting: LinesSetting,
 ): { readonly workspace: Workspace; readonly addedLines: readonly string[] } {
   const objects = setting.objects?.(workspace)
-  const conflicts = objects === undefined ? [] : conflictsOfWorkloads({ workspace, objects }, [...workspace.keys()])
+  const conflicts = objects?.hasWorkloads() ? conflictsOfWorkloads({ workspace, objects }, [...workspace.keys()]) : []
   if (conflicts.length === 0) return { workspace, addedLines: [] }
   const files = ownFilesOf(storeOf(workspace)).map((file) =>
     withAddedLines(
