@@ -88,10 +88,35 @@ test.each(mistakes)('%s is one cause, which the first command repairs', async (_
   expect(out.split('\n')[0].replaceAll('\\', '')).toContain(broken)
   expect(out).toContain('This check is Portolan')
   expect(out).not.toMatch(/\*\*Also|To decide/)
-  const [, command] = /```sh\nportolan (.*)\n/.exec(out)
-  expect(command).toMatch(new RegExp(`^policy ${verb} `))
-  expect(await pull.run(...command.replaceAll("'", '').split(' '))).toMatchObject({ code: 0 })
+  expect(/```sh\nportolan policy (\w+)/.exec(out)[1]).toBe(verb)
+  expect(await runPrinted(pull, out, 0)).toMatchObject({ code: 0 })
   expect(await pull.check()).toMatchObject({ code: 0 })
+})
+
+/** Runs the command of the message that has this number. */
+function runPrinted(pull: PullRequest, out: string, at: number) {
+  const [, command] = [...out.matchAll(/```sh\nportolan (.*)\n/g)][at]
+  return pull.run(...command.replaceAll("'", '').split(' '))
+}
+
+test.each([
+  ['a link that nothing calls', 'https://help.example.net/faq', 1, 1],
+  ['a host that no Service has', 'http://store', 3, 0],
+])('%s has an alternative that opens nothing', async (_, url, status, at) => {
+  const pull = await pullRequest()
+  pull.deploy('sifter', { url })
+  const { code, out } = await pull.check('-o', 'md')
+  expect(code).toBe(status)
+  expect(await runPrinted(pull, out, at)).toMatchObject({ code: 0 })
+  expect(await pull.check()).toMatchObject({ code: 0, out: expect.not.stringContaining('Opens') })
+})
+
+test('a new call that the base denies fails, until its author accepts that', async () => {
+  const pull = await pullRequest({}, 'deny mill/sifter -> mill/silo\n')
+  pull.deploy('sifter', { url: 'http://silo' })
+  const { code, out } = await pull.check('-o', 'md')
+  expect([code, out]).toEqual([1, expect.stringMatching(/^.*which a deny line blocks.*\n\n.*remove that setting/)])
+  expect(await runPrinted(pull, out, 0)).toMatchObject({ code: 0 })
 })
 
 test('a line for the internet settles only the names that it declares', async () => {
@@ -155,8 +180,7 @@ spec:
     pull.delete('policies/partner.yaml')
     const { code, out } = await pull.check('-o', 'md')
     expect(code).toBe(3)
-    const [, command] = /```sh\nportolan (.*)\n/.exec(out)
-    expect(await pull.run(...command.split(' '))).toMatchObject({ code: 0 })
+    expect(await runPrinted(pull, out, 0)).toMatchObject({ code: 0 })
   })
 
   test.each(['remove', 'block'])('is decided by policy %s', async (verb) => {

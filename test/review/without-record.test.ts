@@ -169,7 +169,7 @@ describe('a change', () => {
     for (const file of readdirSync(path('policies/shop')))
       if (file.includes('web')) rmSync(path(`policies/shop/${file}`))
     const compare = () => run('policy', 'review', './policies', '--base', './base')
-    expect(await compare()).toMatchObject(ending(1, 'do not follow its lines'))
+    expect(await compare()).toMatchObject(ending(1, 'would not allow shop/web'))
     const access = 'policies/shop/portolan-access.txt'
     write(access, read(access).replace(/^allow shop\/web.*\n/m, ''))
     await run('policy', 'compile', './policies')

@@ -7,6 +7,8 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { deployedMeshOf } from '#policies/assessment/deployed-mesh'
 import { deniesAnExample } from '#policies/assessment/judge-absent-ends'
 import { viewOf } from '#policies/assessment/namespace-view'
+import { idOfNeed } from '#policies/decisions/ids'
+import { connectionOf } from '#policies/decisions/subject-of-need'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { withCauses } from '#policies/items/cause-facts'
 import { deniedItems } from '#policies/items/codes/connection-denied'
@@ -70,11 +72,23 @@ function cutItemsIn(change: Change, state: keyof Stage): readonly ListedItem<Sit
         // New labels or ports are the change's own doing.
         const { change: cause, possible } = after.verdictOf(group[0])
         const isRelabeled = cause !== undefined && possible === undefined
-        return !isRelabeled && !isLost ? item : ({ ...item, kind: 'denied', section: 'question' } as const)
+        return !isRelabeled && !isLost
+          ? withAcceptances(after, item)
+          : ({ ...item, kind: 'denied', section: 'question' } as const)
       }),
     ]
     return items.map((item) => ({ ...withCauses<Item<Situation>>(view, item), namespace }))
   })
+}
+
+/** A doubt that no rule can settle is accepted with `--base`, like the other risks of a change. */
+function withAcceptances(after: ClusterAssessment, item: Item<ConnectionUnknown>): Item<ConnectionUnknown> {
+  if (item.adds !== undefined || item.choices.length === 0) return item
+  const accepts = item.connections.flatMap((need) => {
+    const id = idOfNeed(need, 'unseen', after.verdictOf(need).change)
+    return namespacesOf(need).map((namespace) => ({ namespace, id, subject: connectionOf(need) }))
+  })
+  return { ...item, accepts }
 }
 
 /** True if the base's files of the item's namespace could not be read, and no flow shows that its connections worked before. */
@@ -117,7 +131,7 @@ export function isCut(change: Change, need: Need, state: keyof Stage): boolean {
   return isNewlyDeclared(change, need, state) || (isWorse(change, need, state) && !isUndeclared(change, need))
 }
 
-function namespaceOfCut(
+export function namespaceOfCut(
   { verdictOf, workspace }: Pick<ClusterAssessment, 'verdictOf' | 'workspace'>,
   need: Need,
 ): string | undefined {
@@ -158,7 +172,7 @@ const lastingLedgerBefore = memoize(({ before, after: { lasting } }: Change) =>
  * True if the change adds a declaration of the need.
  * A declaration that cannot be evaluated matters only where a policy could deny it.
  */
-function isNewlyDeclared({ before, after }: Change, need: Need, state: keyof Stage): boolean {
+export function isNewlyDeclared({ before, after }: Change, need: Need, state: keyof Stage): boolean {
   const { enforced, [state]: judged } = after
   const known = before.enforced.clusterNeeds.all.get(need.key)
   // A setting that is only renamed adds no declaration.

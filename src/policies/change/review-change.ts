@@ -38,6 +38,7 @@ import { changedRowsOf } from './changed-lines'
 import { changedPatternItems, cutGroupItems, newOpenNamespaceItems, noChangedPatterns } from './changed-patterns'
 import { type ChangedRule, changedRules } from './changed-rules'
 import { type AccessLostUnrecorded, missingRecordItems } from './codes/access-lost-unrecorded'
+import { blockedCallItems, type CallBlocked } from './codes/call-blocked'
 import { type ChangeNotUnderstood, notUnderstoodItems } from './codes/change-not-understood'
 import { type ClientReplaced, replacedClientItems } from './codes/client-replaced'
 import type { DefaultDenyRemoved } from './codes/default-deny-removed'
@@ -79,6 +80,7 @@ import { definedWorkloadTest, type RelabeledWorkload, relabeledWorkloadsOf } fro
 export type ChangeSituation =
   | Situation
   | AccessLostUnrecorded
+  | CallBlocked
   | ChangeNotUnderstood
   | ClientReplaced
   | DefaultDenyRemoved
@@ -266,6 +268,7 @@ function judge(
       base: change.before.lasting,
     }),
     ...cuts.filter((item) => !uncompared.includes(item)),
+    ...blockedCallItems(change),
     ...cutGroupItems(change),
     ...newlyRefutedItems(change),
     ...newOpenNamespaceItems(change),

@@ -8,6 +8,7 @@ import type { MovedWorkload } from '#policies/change/removed-workloads'
 import type { ChangeItem, ChangeReview } from '#policies/change/review-change'
 import { typedConnectionOf } from '#policies/check/verdict'
 import { parsePattern } from '#policies/patterns/parse-pattern'
+import { withPlainArrows } from '#policies/patterns/typed-text'
 import { canBeProposed, type ReviewChoice } from '#policies/review/describe-item'
 import type { ChangeCause } from './change-causes'
 import { wordRisk } from './choice-words'
@@ -41,7 +42,12 @@ export function repairsOf(cause: ChangeCause, change: ChangeReview, setting: Rep
     case 'labels': {
       const lines = (change.relabeled ?? []).flatMap((one) => one.lines)
       return [
-        { intro: 'This gives the pods with the new labels the access of the old ones:', commands: [compile], lines },
+        {
+          intro:
+            'This gives the new labels the access of the old ones, which keep it until you delete their workload line:',
+          commands: [compile],
+          lines,
+        },
       ]
     }
     case 'calls':
@@ -49,7 +55,10 @@ export function repairsOf(cause: ChangeCause, change: ChangeReview, setting: Rep
     default: {
       const [item] = cause.items
       const ofLines = lineRepairsOf(item, change, setting)
-      return [...(ofLines.length > 0 || !item.isAcceptable ? ofLines : [editOf(item)]), ...choicesOf(cause, setting)]
+      // The choices of a review are the same repairs with an id, apart from accepting the risk.
+      const others = ofLines.length === 0 || item.isAcceptable ? choicesOf(cause, setting) : []
+      const onlyAccepts = ofLines.length === 0 && orderedChoices(item)[0]?.effect.kind === 'accept'
+      return [...(onlyAccepts || item.choices.length + ofLines.length === 0 ? [editOf(item)] : ofLines), ...others]
     }
   }
 }
@@ -70,8 +79,7 @@ function repairsOfCalls(items: ChangeCause['items'], setting: RepairSetting): re
     })),
   )
   if (proposed.length === 0) return ofOthers
-  const commandsFor = (verb: 'allow' | 'block'): readonly string[] | undefined => {
-    const own = proposed.map(({ item, choice }) => lineCommandsOf(verb, item, choice, setting))
+  const commandsFor = (own: readonly (readonly string[])[]): readonly string[] | undefined => {
     const commands = [...new Set(own.flat())]
     return commands.length <= maxCommands && own.every(({ length }) => length > 0) ? commands : undefined
   }
@@ -79,13 +87,20 @@ function repairsOfCalls(items: ChangeCause['items'], setting: RepairSetting): re
   const calls = proposed.length === 1 ? 'the call' : `the ${counted(proposed.length, 'call')}`
   const allowing = {
     intro: `This allows ${calls}:`,
-    commands: commandsFor('allow') ?? [byIds],
+    commands: commandsFor(proposed.map(({ item, choice }) => allowCommandsOf(item, choice, setting))) ?? [byIds],
     lines: proposed.flatMap(({ choice: { admits = [] } }) => admits.map((pattern) => `allow ${pattern}`)),
     risks: [...new Set(proposed.flatMap(({ choice }) => choice.risks.map(wordRisk)))],
   }
-  const blocks = commandsFor('block')
+  const blocks = commandsFor(proposed.map(({ item }) => blockCommandsOf(item, setting)))
   const blocking =
-    blocks === undefined ? [] : [{ intro: `If nothing needs ${calls}, this stores a denial:`, commands: blocks }]
+    blocks === undefined
+      ? []
+      : [
+          {
+            intro: `If nothing makes or needs ${calls}, this keeps the block, and says that it is intended:`,
+            commands: blocks,
+          },
+        ]
   return [allowing, ...blocking, ...ofOthers]
 }
 
@@ -96,17 +111,20 @@ function mayBeIntruder({ section, facts }: ChangeItem): boolean {
 }
 
 /** Returns no command if the files and the grammar of a line cannot say what the choice does. */
-function lineCommandsOf(
-  verb: 'allow' | 'block',
+function allowCommandsOf(
   { connections, needsCluster }: ChangeItem,
-  { admits = [], effect, risks }: ReviewChoice,
+  { admits = [], risks }: ReviewChoice,
   setting: RepairSetting,
 ): readonly string[] {
-  if (needsCluster || (verb === 'block' && (effect.kind !== 'allow-connections' || risks.length > 0))) return []
   const names = risks.some(({ kind }) => kind === 'may-be-private') ? connections.map((one) => one.destination) : []
   const flags = [...new Set(names)].map((name) => shellCommand` --for ${name}`).join('')
-  const commands = admits.flatMap((pattern) => commandOf(verb, pattern, setting) ?? [])
-  return commands.length === admits.length ? commands.map((command) => command + flags) : []
+  const commands = admits.flatMap((pattern) => commandOf('allow', pattern, setting) ?? [])
+  return commands.length === admits.length && !needsCluster ? commands.map((command) => command + flags) : []
+}
+
+/** Only the title of one connection is a pattern. */
+function blockCommandsOf({ title, connections, needsCluster }: ChangeItem, setting: RepairSetting): readonly string[] {
+  return connections.length === 1 && !needsCluster ? [commandOf('block', title, setting) ?? []].flat() : []
 }
 
 function commandOf(
@@ -148,6 +166,14 @@ function lineRepairsOf(
       const command = commandOf('allow', title, setting)
       return command === undefined ? [] : [{ intro: 'This writes the rules that the line lacks:', commands: [command] }]
     }
+    case 'connection-admitted': {
+      // A merge can have the line of one branch, and the denial of the other.
+      const hasLine = change.lines?.added.some((line) => withPlainArrows(line).split(' |')[0] === `allow ${title}`)
+      return [
+        { intro: 'This keeps the call blocked:', commands: [commandOf('block', title, setting) ?? []].flat() },
+        { intro: 'This lifts the block:', commands: [commandOf('allow', title, setting) ?? []].flat() },
+      ].filter(({ commands }) => hasLine && commands.length > 0)
+    }
     case 'namespace-open':
       return [
         {
@@ -182,16 +208,16 @@ function editOf(item: ChangeItem): Repair {
 
 function choicesOf(
   { items: [item], consequences }: Omit<ChangeCause, 'kind'>,
-  { command, base }: RepairSetting,
+  setting: RepairSetting,
 ): readonly Repair[] {
+  const { command, base } = setting
   const accepted = [item, ...consequences].filter(({ isAcceptable }) => isAcceptable).map(({ id }) => ` --allow ${id}`)
   const accepting = `${command}${shellCommand` --base ${base}`}${accepted.join('')} --reason TEXT`
   return orderedChoices(item).map((choice) => {
     const { flags, text, risks } = wordChoice(item, choice)
-    return {
-      intro: text,
-      commands: [item.isAcceptable && choice.verb === 'allow' ? accepting : `${command} ${flags}`],
-      risks,
-    }
+    if (item.isAcceptable && choice.verb === 'allow')
+      return { intro: `${text} After --base, name your checkout of the base branch:`, commands: [accepting], risks }
+    const blocks = choice.verb === 'deny' ? blockCommandsOf(item, setting) : []
+    return { intro: text, commands: blocks.length > 0 ? blocks : [`${command} ${flags}`], risks }
   })
 }

@@ -2,11 +2,12 @@
 
 import { joinWithLimit } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
+import type { CallBlocked } from '#policies/change/codes/call-blocked'
 import type { LineUncompiled } from '#policies/change/codes/line-uncompiled'
 import type { ChangedDecision, ChangeReview } from '#policies/change/review-change'
 import type { ChangeSummary } from '#policies/change/summarize-change'
 import { wordDifferences } from './conflict-words'
-import { type Block, type CodeWords, why } from './layout'
+import { type Block, type CodeWords, fix, labeled, why } from './layout'
 import { firstLines } from './phrases'
 import { wordPlaces } from './place-words'
 
@@ -40,6 +41,16 @@ export function wordUncompiled(situation: LineUncompiled): CodeWords {
   const oneEnded = joinWithLimit(situation.oneEnded, 5)
   const denied = oneEnded === '' ? [] : [`A line allows ${oneEnded} at one end, but the other end denies it.`]
   return { facts: [...wordDifferences(situation), ...denied].map(why) }
+}
+
+export function wordBlockedCall({ declarations }: CallBlocked): CodeWords {
+  return {
+    facts: [
+      ...labeled('Source', declarations),
+      fix(`remove that setting, or ask whoever has put the deny line into ${accessFile} to allow the call`),
+    ],
+    accepting: 'Go on. The call fails.',
+  }
 }
 
 const maxLines = 12

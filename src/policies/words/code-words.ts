@@ -10,7 +10,7 @@ import { maxTrialDays } from '#policies/trial/trial-marks'
 import { wordExceedingRule, wordReplacedClient } from './access-words'
 import { wordNotUnderstood } from './account-words'
 import { wordContradiction, wordRefusedStart } from './breach-words'
-import { wordUncompiled } from './changed-line-words'
+import { wordBlockedCall, wordUncompiled } from './changed-line-words'
 import { wordFilesConflict, wordFilesUnchecked } from './conflict-words'
 import { wordRemovedDenyPolicies } from './deny-words'
 import { wordUnreadSource } from './download-words'
@@ -308,6 +308,7 @@ const wordings: Wordings = {
   'service-port-closed': wordClosedPort,
   'workload-limited': wordLimitedWorkload,
   'dns-lost': wordLostDns,
+  'call-blocked': wordBlockedCall,
   'entrance-changed': wordChangedEntrance,
   'workload-removed': wordRemovedWorkload,
   'rule-exceeds': wordExceedingRule,

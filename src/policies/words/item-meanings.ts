@@ -7,6 +7,7 @@ export const itemMeanings: Readonly<Record<ChangeSituation['kind'], string>> = {
   'access-lost-unrecorded': 'The change takes access away, and no recorded traffic shows that nothing used it.',
   'applied-policy-open': 'The cluster has a policy that your files lack, and it opens more than they do.',
   'baseline-offered': 'Most namespaces share a peer, so one rule for every pod could replace their own rules.',
+  'call-blocked': 'The change declares a call that a deny line blocks, so that call will fail.',
   'change-not-understood':
     'The change edits something that Portolan neither evaluates nor knows to be harmless, where policies apply.',
   'claim-refuted': 'The policies treat a recorded connection otherwise than the review has concluded.',

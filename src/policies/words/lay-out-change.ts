@@ -77,7 +77,10 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
   ]
   const causes = causesOf(change)
   const [first] = causes
-  const shown = layout.isWide ? items : causes.flatMap((cause) => cause.items)
+  // The first sentence says all about a forgotten compile.
+  const shown = layout.isWide
+    ? items
+    : causes.flatMap(({ kind, items: own }) => (kind === 'calls' || kind === 'other' ? own : []))
   const cuts = shown.filter(({ kind }) => kind === 'denied')
   const listed = layout.isWide ? access : access.filter(({ line }) => line === undefined)
   return [

@@ -282,8 +282,7 @@ async function readDirectory(given: string, all: OpenOptions, only: string | und
     },
     (error: unknown) => (error instanceof Failure ? error : Promise.reject(error)),
   )
-  if (!(plain instanceof Failure) && tree === undefined)
-    rejectConflictedPolicies(given, plain.files, { repository, mayRead })
+  if (!(plain instanceof Failure) && !isBase) rejectConflictedPolicies(given, plain.files, { repository, mayRead })
   const decisions = await openDecisions(repository, boundary, isRead)
   return { given, repository, boundary, options, plain, decisions, rejectChanges }
 }
