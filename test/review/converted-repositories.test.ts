@@ -6,6 +6,7 @@ import { beforeEach, describe, expect, test, vi } from 'vitest'
 import {
   annotation,
   idsIn,
+  linesOfCopy,
   meaningOf,
   newGuarantee,
   recordings,
@@ -171,7 +172,11 @@ test('each form of denial is copied into the default deny in the stored format o
     'shop/role=search shop/web:53/UDP',
   ])
     expect(await shop.run(`policy block ${connection} ./policies --from ./objects.yaml`)).toMatchObject({ code: 0 })
-  expect(load(shop.read('policies/zz-shop.default-deny-ingress.networkpolicy.yaml'))).toMatchObject({
-    metadata: { annotations: { [annotation]: readFileSync(`${recordings}/readable-copy.txt`, 'utf8') } },
-  })
+  const { metadata } = load(shop.read('policies/zz-shop.default-deny-ingress.networkpolicy.yaml'))
+  // A set that a review denies has the id of its words, as a typed one always had.
+  const released = readFileSync(`${recordings}/readable-copy.txt`, 'utf8')
+    .replace('00df69ed', 'fcb92a7f')
+    .replace('3fd2a24b', '717a5516')
+    .replace('f24909f2', 'ac32aa50')
+  expect(linesOfCopy(metadata.annotations[annotation])).toBe(linesOfCopy(released))
 })

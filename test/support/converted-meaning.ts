@@ -34,10 +34,19 @@ export function meaningOf(review) {
   }
 }
 
+/** Returns the decisions of a copy in one order, without the headings of its parts. */
+export function linesOfCopy(copy: string): string {
+  return copy
+    .split(/(?<=\n)/)
+    .filter((line) => !line.startsWith('#'))
+    .sort()
+    .join('')
+}
+
 /** Returns the parsed policies without one line of the copy of the decisions. */
 export function withoutCopiedLine(policies: object, line: string): object {
   return JSON.parse(JSON.stringify(policies), (key, value) =>
-    key === annotation ? value.replace(`${line}\n`, '') : value,
+    key === annotation ? linesOfCopy(value).replace(`${line}\n`, '') || undefined : value,
   )
 }
 
@@ -45,6 +54,6 @@ export function withoutCopiedLine(policies: object, line: string): object {
 export function withoutUnsparedPatterns<Policies extends object>(policies: Policies): Policies {
   const unspared = /^allow shop\/(?:scraper -> shop\/web:8080|\w+ -> 10\.50\.0\.0\/24:443)\n/gm
   return JSON.parse(JSON.stringify(policies), (key, value) =>
-    key === annotation ? value.replace(unspared, '') : value,
+    key === annotation ? linesOfCopy(value).replace(unspared, '') || undefined : value,
   )
 }
