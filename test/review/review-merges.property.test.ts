@@ -9,7 +9,7 @@ const pairCount = 100 * Number(process.env.PORTOLAN_FUZZ_FACTOR ?? 1)
 
 const names = ['db', ...Array.from({ length: 49 }, (_, at) => `app${at}`)]
 const titleOf = (client: string, server: string): string => `shop/${client} shop/${server}:8080`
-const callsOf = (at: number) => [...(at % 2 === 0 ? ['db'] : []), names[1 + ((at * 7 + 3) % 49)]]
+const callsOf = (at: number) => [...(at % 2 === 0 ? ['db'] : []), names[1 + ((at + 17) % 49)]]
 const calls = names.slice(1).flatMap((client, at) => callsOf(at).map((server) => [client, server] as const))
 
 const change = fc.record({

@@ -129,11 +129,11 @@ describe('the summary', () => {
 describe('the pull request', () => {
   const summary = async (base = 'empty') => unwrapped((await review('--base', path(base))).out)
 
-  test('leads with what stops, and verifies the other rules', async () => {
+  test('leads with the changed lines and what stops, and verifies the other rules', async () => {
     await print(...closing, '--reason', 'incident 7')
     const text = await summary()
     expect(text).toMatch(
-      /^READY +The change closes shop\. Read before you approve: 2 recorded connections stop\.\n\nWill stop +shop\/web → files\.example\.net:443, blocked on purpose \("incident 7"\)/,
+      /^READY +The change closes shop\. Read before you approve: 2 recorded connections stop\.\n\nLines +portolan-access\.txt changes:\n(?: +\+ .*\n){6}Will stop +shop\/web → files\.example\.net:443, blocked on purpose \("incident 7"\)/,
     )
     expect(text).toMatch(/^Verified +every new rule matches a recorded or declared connection$/m)
   })
