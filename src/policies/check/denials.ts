@@ -24,6 +24,7 @@ import { patternWithId } from '#policies/store/decisions'
 import { itemId } from '#policies/store/item-id'
 import { keysOfRow, linesOfRow } from '#policies/store/lines/expand-row'
 import { rowOfPattern } from '#policies/store/lines/row'
+import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { NamespaceLines, Permit } from '#policies/store/permits'
 import { contextOfStore, wordsOfAccess, workloadOfEnd, workloadsOfStore } from '#policies/store/relate-ends'
 import type { Workspace } from '#policies/store/workspace'
@@ -36,7 +37,8 @@ import type { CheckedFiles } from './known-ends'
 import { patternOfConnection } from './known-ends'
 import { namespacesOfRow } from './reject-broken-files'
 import { rowsByPlace } from './unchecked-lines'
-import type { LineLeftOpen, RuleAdmits } from './verdict'
+import type { LineLeftOpen, RuleAdmits, TypedConnection } from './verdict'
+import { typedConnectionOf } from './verdict'
 
 /** Returns what a denial forbids. With `*`, the claim about a directory has only the part of its namespaces. */
 export function forbiddenByDenial(
@@ -185,7 +187,7 @@ function spares(denial: AccessLine, permit: Permit): boolean {
 /** A stated line can have a further line for one of its workloads. Nobody has named that one, so the pods of the stated line count. */
 function sparesInFiles(workspace: Workspace, denial: AccessLine, permit: Permit): boolean {
   if (!spares(denial, permit)) return false
-  const stated = permit.facts.by === 'pattern' ? patternWithId(knownDecisions(workspace), permit.facts.id) : undefined
+  const stated = statedLineOf(workspace, permit)
   const named = stated === undefined ? [] : accessOfPattern(workspace, stated.pattern)
   const holes = accessIn(denial)
   return named.every((access) =>
@@ -245,19 +247,27 @@ function conflictsOfLeaks(
   const isCertain = leaks.some((leak) => leak.isCertain)
   const rules = leaks.filter((leak) => leak.isCertain === isCertain).flatMap((leak) => leak.rules)
   if (leaks.length > 0 && rules.length === 0) return [openEndsOf(workspace, access, connection, isCertain)]
-  const table = workloadsOfStore(storeOf(workspace))
   const isOfLines = leaks.every((leak) => leak.rules.length > 0 && leak.rules.every(({ line }) => line !== undefined))
   const distinct = groupBy(rules, ({ rule, line }) => line ?? `${printRef(rule.policy)} ${rule.rulePath}`)
   return [...distinct.values()].map(([{ rule, line, permit }]) => {
     const [policy, place] = [printRef(rule.policy), placeOfRule(workspace, rule)]
-    // The rule for the internet lists blocks, and its line has one word for them.
-    const admitted = wordsOfAccess(
-      table,
-      permit?.server.kind === 'internet' ? { ...rule, server: permit.server } : rule,
-    )
+    const admitted = wordsOfAdmitting(workspace, rule, permit)
     const conflict = { kind: 'rule-admits', connection, denial, admitted, policy, place, line, isCertain } as const
     return { conflict, isCertain, isOfLines }
   })
+}
+
+/** Returns the words with which `policy remove` deletes a rule. A stated line can have more than the rule of one namespace. */
+function wordsOfAdmitting(workspace: Workspace, rule: RuleAccess, permit: Permit | undefined): TypedConnection {
+  const stated = permit && statedLineOf(workspace, permit)
+  if (stated !== undefined) return typedConnectionOf(stated.pattern)
+  // The rule for the internet lists blocks, and its line has one word for them.
+  const access = permit?.server.kind === 'internet' ? { ...rule, server: permit.server } : rule
+  return wordsOfAccess(workloadsOfStore(storeOf(workspace)), access)
+}
+
+function statedLineOf(workspace: Workspace, { facts }: Permit): StatedPattern | undefined {
+  return facts.by === 'pattern' ? patternWithId(knownDecisions(workspace), facts.id) : undefined
 }
 
 function sparedPatternsOf(workspace: Workspace, denial: AccessLine): readonly Pattern[] {
