@@ -100,6 +100,16 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
     },
   )
 
+  test.each([
+    ['an earlier doubt keeps', 'unseen', 1],
+    ['the admitting rule ends', 'open', 0],
+  ] as const)('the acceptance of %s the alert for a denial with its title', async (_title, kind, count) => {
+    const [key, title] = ['shop/StatefulSet/web data/StatefulSet/db 5432/TCP', 'shop/web → data/db:5432']
+    const lines = [`deny ${itemId('denied', 'shop', key)} ${title}`, `accept ${itemId(kind, 'shop', key)} ${title}`]
+    await apply(carrier('data', ...lines), hotfix)
+    expect(await series('forbidden_access')).toHaveLength(count)
+  })
+
   test("an exception counts only in the guarantee's own copy", async () => {
     const exception = 'except shop/* -> data/*:5432 | from="shop/* -> data/*"'
     const review = await apply(carrier('data', guarantee), carrier('shop', guarantee, exception), hotfix)

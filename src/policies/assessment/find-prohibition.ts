@@ -8,14 +8,15 @@ import { denialsOf, isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { Stating } from '#policies/decisions/stated-patterns'
 import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import type { Deciding } from '#policies/decisions/stored-ends'
-import { linesWithId } from '#policies/decisions/stored-ends'
-import type { Need } from '#policies/needs/need'
-import { namespacesOf } from '#policies/needs/need'
+import { linesWithId, ownersAt } from '#policies/decisions/stored-ends'
+import type { End, Need, Side } from '#policies/needs/need'
+import { keyOfNeed, namedEnd, namespacesOf, workloadEnd } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
-import { acceptancesOfDenial } from '#policies/store/admissions'
+import { acceptancesOfDenial, type DeniedKeys } from '#policies/store/admissions'
 import { copiesOf } from '#policies/store/copied-decisions'
-import type { Decisions, Denial } from '#policies/store/decisions'
+import type { Denial } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
+import { isSet, namespacesInSubject, parseTitledEnd } from '#policies/store/titled-ends'
 import type { ClusterAssessment } from './assess-cluster'
 
 export type Prohibition = {
@@ -63,12 +64,24 @@ function forbiddingDecisionOf(deciding: Deciding & Stating, need: Need): Closure
 }
 
 function bindingDenialsOf(deciding: Deciding, need: Need): readonly Denial[] {
-  return denialsOf(deciding, need).filter((denial) => !isAdmissionAccepted(deciding.decisions, denial))
+  return denialsOf(deciding, need).filter((denial) => !isAdmissionAccepted(deciding, denial))
 }
 
 /** The user can accept that a wider rule admits a denied connection. */
-export function isAdmissionAccepted(decisions: Decisions, denial: Denial): boolean {
-  return acceptancesOfDenial(decisions, titleOfDecision({ subject: denial })).length > 0
+export function isAdmissionAccepted(deciding: Deciding, denial: Denial): boolean {
+  const titled = { id: denial.id, title: titleOfDecision({ subject: denial }) }
+  return acceptancesOfDenial(deciding.decisions, titled, () => keysOfDenial(deciding, denial)).length > 0
+}
+
+function keysOfDenial(deciding: Deciding, denial: Denial): DeniedKeys {
+  const endsAt = (side: Side): readonly End[] => [
+    ...ownersAt(deciding, denial, side).map(workloadEnd),
+    namedEnd(denial[side], parseTitledEnd(denial[side])?.kind === 'name' ? 'name' : 'fixed'),
+  ]
+  const keys = isSet(denial)
+    ? []
+    : endsAt('source').flatMap((source) => endsAt('target').map((target) => keyOfNeed({ ...denial, source, target })))
+  return { homes: namespacesInSubject(denial), keys }
 }
 
 function earliestOf(times: readonly (Instant | undefined)[]): Instant | undefined {

@@ -18,10 +18,9 @@ import { podEndsOf } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { accessFormat } from '#policies/store/access-file'
-import { acceptancesOfDenial, idOfAdmission } from '#policies/store/admissions'
+import { acceptancesOfDenial, type DeniedKeys } from '#policies/store/admissions'
 import { inheritedFilesOf, ownFilesOf, parseAccessOf, sharedFilesOf } from '#policies/store/decision-store'
 import { patternWithId } from '#policies/store/decisions'
-import { itemId } from '#policies/store/item-id'
 import { keysOfRow, linesOfRow } from '#policies/store/lines/expand-row'
 import { rowOfPattern } from '#policies/store/lines/row'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
@@ -200,8 +199,8 @@ function sparesInFiles(workspace: Workspace, denial: AccessLine, permit: Permit)
 /** An acceptance holds for the handwritten rules that have got a line with it. An earlier release stored no such line. */
 function isAccepted(workspace: Workspace, denial: AccessLine, leak: Leak): boolean {
   const decisions = knownDecisions(workspace)
-  const acceptances = acceptancesOfDenial(decisions, denial.title ?? '').filter(({ id }) =>
-    isAboutAdmission(workspace, denial, id),
+  const acceptances = acceptancesOfDenial(decisions, { id: denial.id, title: denial.title ?? '' }, () =>
+    keysOfDenial(workspace, denial),
   )
   if (acceptances.length === 0) return false
   if (acceptances.some(({ date }) => date === undefined)) return true
@@ -211,18 +210,10 @@ function isAccepted(workspace: Workspace, denial: AccessLine, leak: Leak): boole
   return accepted.length === handwritten.length || (accepted.length > 0 && !deniesSet(denial))
 }
 
-/**
- * Before a connection was denied, the user can have accepted a risk of allowing it, which has the same title and another id.
- * Only the flows show the ids of a set, and of a line that stores its own.
- */
-function isAboutAdmission(workspace: Workspace, denial: AccessLine, id: string): boolean {
+function keysOfDenial(workspace: Workspace, denial: AccessLine): DeniedKeys {
   const row = rowsByPlace(workspace).get(denial.place ?? '')?.row
-  if (row === undefined || deniesSet(denial) || id === idOfAdmission(denial)) return true
-  const homes = namespacesOfLine(denial)
-  const key = keysOfRow(contextOfStore(storeOf(workspace)), row).find((own) =>
-    homes.some((home) => itemId('denied', home, own) === denial.id),
-  )
-  return key === undefined || homes.some((home) => itemId('open', home, key) === id)
+  const keys = row === undefined || deniesSet(denial) ? [] : keysOfRow(contextOfStore(storeOf(workspace)), row)
+  return { homes: namespacesOfLine(denial), keys }
 }
 
 function handwrittenRulesOf({ rules }: Leak): readonly RuleAccess[] {

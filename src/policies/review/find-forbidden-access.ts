@@ -83,12 +83,10 @@ function testSet(assessment: ClusterAssessment, denial: Denial, namespace: strin
   }
 }
 
-function testDenial(
-  { todayWithoutTrials: applied, decisions, inventory }: ClusterAssessment,
-  denial: Denial,
-): BrokenDecision | undefined {
+function testDenial(assessment: ClusterAssessment, denial: Denial): BrokenDecision | undefined {
+  const { todayWithoutTrials: applied, inventory } = assessment
   const title = titleOfDecision({ subject: denial })
-  if (isAdmissionAccepted(decisions, denial)) return undefined
+  if (isAdmissionAccepted(assessment, denial)) return undefined
   const pair = evaluateUnrecordedPairs(applied.evaluator, denial, inventory.mesh).find(
     ({ result }) => result === 'passes',
   )?.pair

@@ -8,13 +8,29 @@ export function idOfAdmission(denial: { readonly id: string }): string {
   return itemId('open', '', `admitted ${denial.id}`)
 }
 
+/** `homes` are the namespaces of its ends. `keys` are those from which the ids of its connections can be made, and a set has none. */
+export type DeniedKeys = { readonly homes: readonly string[]; readonly keys: readonly string[] }
+
 /**
- * The acceptance of a permissive or an unused rule can have the same title, and says nothing about a denial.
- * It has a digest, and another id. The acceptance of a single connection has no digest, and the id of its flows.
+ * Other acceptances can have the title of a denial, and say nothing about it.
+ * That of a permissive or an unused rule has a digest, and that of a risk of allowing the connection has another id.
  */
-export function acceptancesOfDenial({ all, denials }: Decisions, title: string): readonly StoredDecision[] {
-  const titled = all.filter((one) => one.verb === 'accept' && titleOfDecision(one) === title)
+export function acceptancesOfDenial(
+  { all, denials }: Decisions,
+  denial: { readonly id: string; readonly title: string },
+  findKeys: () => DeniedKeys,
+): readonly StoredDecision[] {
+  const titled = all.filter((one) => one.verb === 'accept' && titleOfDecision(one) === denial.title)
   if (titled.length === 0) return []
-  const ids = denials.filter((subject) => titleOfDecision({ subject }) === title).map(idOfAdmission)
-  return titled.filter(({ id, digest }) => digest === undefined || ids.includes(id))
+  const ofSets = denials.filter((subject) => titleOfDecision({ subject }) === denial.title).map(idOfAdmission)
+  const ofConnection = idsOfAdmittedConnection(denial.id, findKeys())
+  return titled.filter(
+    ({ id, digest }) => ofSets.includes(id) || (digest === undefined && (ofConnection?.includes(id) ?? true)),
+  )
+}
+
+/** Returns undefined for a set, and for a line that stores its own id. Only the flows show the ids of those. */
+function idsOfAdmittedConnection(denialId: string, { homes, keys }: DeniedKeys): readonly string[] | undefined {
+  const key = keys.find((own) => homes.some((home) => itemId('denied', home, own) === denialId))
+  return key === undefined ? undefined : homes.map((home) => itemId('open', home, key))
 }
