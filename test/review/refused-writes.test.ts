@@ -61,6 +61,44 @@ describe('a denial', () => {
     expect([verbs, read(access)]).toEqual([['allow'], before])
   })
 
+  test('gets a command that removes the whole line, also if that is about every namespace', async () => {
+    const shop = statedCluster({ workloads, calls: [usual] })
+    await shop.close('--allow', '*/app=* -> */app=*:8080')
+    const block = () =>
+      shop.run('policy', 'block', 'shop/web', 'shop/db:8080', './policies', '--from', './cluster.yaml')
+    expect((await block()).out).toContain("portolan policy remove '*/app=*' '*/app=*:8080'")
+    await shop.run('policy', 'remove', '*/app=*', '*/app=*:8080', './policies')
+    expect((await block()).code).toBe(0)
+  })
+
+  test('is not listed for a waiting range of which a stated line has a part, and the wait names that line', async () => {
+    const ports = [33977, 46001, 37841, 50051, 41234, 58111]
+    const shop = statedCluster({
+      workloads,
+      calls: [usual, ...ports.map((port): Call => ['shop/web', 'shop/db', port])],
+    })
+    const { items } = await shop.review('--start', 'all')
+    await shop.review('--start', 'all', '--ask', items.find(({ title }) => title.startsWith('shop/web → shop/db')).id)
+    const { waiting } = await shop.review('--allow', 'shop/* -> shop/db:40000')
+    const { out } = await shop.print('--owner', 'shop')
+    expect(out).not.toMatch(new RegExp(`--deny +${waiting[0].id}`))
+    expect(out).toContain("portolan policy remove 'shop/*' shop/db:40000")
+  })
+
+  test('is not defeated by the line of its own wait, after the client has a new name', async () => {
+    const shop = statedCluster({ workloads, calls: [usual, ['shop/web', '34.1.2.3 mail.example.org', 443, [8]]] })
+    await shop.close('--allow', 'shop/api -> shop/web:8080')
+    const item = (await shop.review()).items.find(({ title }) => title.includes('mail.example.org'))
+    await shop.review('--ask', item.choices.find(({ effect }) => effect.kind === 'allow-internet').id)
+    expect(shop.read(access)).toContain('wait shop/web -> internet:443')
+    const { waiting } = await shop.review()
+    const renamed = (text: string): string => text.replaceAll(/(name"?: ?"?)web\b/g, '$1front')
+    for (const file of ['cluster.yaml', 'flows.jsonl']) shop.write(file, renamed(shop.read(file)))
+    expect((await shop.print('--owner', 'shop')).out).toMatch(new RegExp(`--deny +${waiting[0].id}`))
+    expect((await shop.review('--deny', waiting[0].id)).err).toBe('')
+    expect(shop.read(access)).not.toContain('internet')
+  })
+
   test('is not excused by the earlier answer that its connection may use the wider rule', async () => {
     const { review, run, id } = await closedShop('--allow', 'shop/* -> shop/*:*')
     expect((await review('--allow', id)).err).toBe('')
@@ -72,6 +110,18 @@ describe('a denial', () => {
     await review('--deny', id)
     expect(await review('--allow', wide)).toMatchObject(refusal('would admit shop/web → shop/db:8080'))
   })
+})
+
+test('a baseline that would break a guarantee is not listed as a choice', async () => {
+  const names = ['shop', 'pay', 'mail', 'docs'].map((name) => `${name}/web`)
+  const shop = statedCluster({
+    workloads: ['monitoring/prometheus', ...names],
+    calls: names.slice(0, 3).map((name): Call => ['monitoring/prometheus', name, 9090]),
+  })
+  const { items } = await shop.review('--start', 'all', '--never', 'monitoring/prometheus -> docs/*')
+  const { id, choices } = items.find(({ code }) => code === 'baseline-offered')
+  expect(await shop.review('--start', 'all', '--allow', id)).toMatchObject(refusal('forbids'))
+  expect(choices.map(({ verb }) => verb)).toEqual(['deny'])
 })
 
 test('a stored baseline that would break a guarantee in a new namespace fails no review', async () => {

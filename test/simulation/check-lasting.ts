@@ -1,5 +1,5 @@
 /** The fifth invariant: a denial and a wait outlive their flows and the names of their workloads. */
-import { isNamedBy, type ReviewConnection } from './review-output'
+import { isNamedBy, type ReviewConnection, type Wait } from './review-output'
 import { refute, type Session, Violation } from './session'
 import { existsOn, idOf, type World } from './world'
 import { type Attempt, attemptsOn } from './world-flows'
@@ -46,12 +46,45 @@ function isListed(listed: readonly ReviewConnection[], attempt: Attempt): boolea
   return listed.some((connection) => isNamedBy(connection, attempt))
 }
 
-/** In the changed input, `--allow usual` must reopen no denial, and blocking a wait must close the same calls. */
 async function checkDecisions(session: Session, change: string, input: object): Promise<void> {
-  const { world, attempts, applied, review } = session
+  const [wait] = session.review.waiting
+  if (wait === undefined) return compareDecisions(session, change, input, undefined)
+  await session.undoAfter(async () => {
+    await removeLinesAdmitting(session, wait)
+    await compareDecisions(session, change, input, wait)
+  })
+}
+
+/** A line can defeat the denial of a wait. Its item must then list no denial, and have the command that removes that line. */
+async function removeLinesAdmitting(session: Session, wait: Wait): Promise<void> {
+  const refusal = await session.undoAfter(() => session.decide('--deny', wait.id))
+  const [, line, command] =
+    /because (the line at \S+) admits .*\n.*\n +(portolan policy remove .*)/.exec(refusal ?? '') ?? []
+  if (command === undefined) return
+  const { out } = await session.run(
+    ...['policy', 'review', './policies', '-A', '--start', 'all', ...session.inputs],
+    ...['--owner', wait.owner.split(', ')[0]],
+  )
+  const item = out.split('\n\n').find((block) => block.includes(`--allow ${wait.id}`)) ?? ''
+  if (/--deny /.test(item)) throw new Violation('listed-choice-refused', refusal)
+  if (![line, command].every((text) => item.replaceAll(/\s+/g, ' ').includes(text)))
+    throw new Violation('wait-names-no-line', `${refusal}\n${item}`)
+  const before = JSON.stringify(session.files())
+  await session.run(...command.replaceAll("'", '').split(' ').slice(1), './policies')
+  if (JSON.stringify(session.files()) === before) throw new Violation('command-removes-no-line', refusal)
+  await removeLinesAdmitting(session, wait)
+}
+
+/** In the changed input, `--allow usual` must reopen no denial, and blocking a wait must close the same calls. */
+async function compareDecisions(
+  session: Session,
+  change: string,
+  input: object,
+  wait: Wait | undefined,
+): Promise<void> {
+  const { world, attempts, applied } = session
   const allowedBefore = session.access()
   const denied = attempts.filter((attempt) => isListed(session.denied, attempt) && !allowedBefore(attempt))
-  const [wait] = review.waiting
   if (denied.length === 0 && wait === undefined) return
   let waiting: Attempt[] = []
   if (wait !== undefined)

@@ -44,6 +44,8 @@ export type Question = {
 
 export type Guarantee = { readonly pattern: string; readonly status: string; readonly exceptions: readonly string[] }
 
+export type Wait = { readonly id: string; readonly title: string; readonly owner: string }
+
 export type Review = {
   readonly status: string
   readonly namespaces: readonly {
@@ -53,7 +55,7 @@ export type Review = {
   /** The items of the started namespaces, each once. */
   readonly items: readonly Item[]
   readonly questions: readonly Question[]
-  readonly waiting: readonly { readonly id: string; readonly title: string }[]
+  readonly waiting: readonly Wait[]
   readonly summary: {
     readonly denyPolicies: readonly { readonly pattern: string }[]
     readonly stopping: Record<

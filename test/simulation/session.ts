@@ -169,15 +169,16 @@ export class Session {
   }
 
   /** Restores the files and the expectations after an action that gives up no connection. */
-  async undoAfter(action: () => Promise<void>): Promise<void> {
+  async undoAfter<Result>(action: () => Promise<Result>): Promise<Result> {
     const { review, denied } = this
     const files = this.files()
-    await action()
+    const result = await action()
     rmSync(this.path('policies'), { recursive: true })
     mkdirSync(this.path('policies'))
     for (const { name, text } of files) this.write(`policies/${name}`, text)
     Object.assign(this, { review, denied })
     this.log.push('# The last decision is undone.')
+    return result
   }
 
   async refresh(): Promise<void> {

@@ -133,6 +133,11 @@ export function canWait({ kind, situation, facts, connections, patterns, groups,
   return isAboutConnections && connections.length > 0 && (patterns ?? groups ?? offer) === undefined
 }
 
+/** Returns the item as `--deny` takes it. Only as the item of a connection does a wait lose its rule and leave all other access as it is. */
+export function itemToDeny<Denied extends Item>(item: Denied): Denied {
+  return item.situation.kind === 'connection-waiting' ? { ...item, kind: 'denied' } : item
+}
+
 export function hasId(item: Item, id: string): boolean {
   return item.id === id || item.offerId === id
 }

@@ -19,6 +19,7 @@ import {
 } from '#policies/access/access'
 import { mayOverlap as accessMayOverlap } from '#policies/access/overlap'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
+import type { Baseline } from '#policies/assessment/baselines'
 import { findAddedViolation } from '#policies/assessment/judge-guarantees'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { denialsOf } from '#policies/check/denials'
@@ -29,12 +30,13 @@ import { accessOfNeed } from '#policies/items/chosen-access'
 import { describeExample } from '#policies/items/codes/guarantee-violated'
 import type { Fact } from '#policies/items/facts'
 import { type Item, type ListedItem, leavesOf, offersOf, verbsOf } from '#policies/items/item'
-import { accessOfPattern } from '#policies/items/pattern-access'
+import { accessOfBaseline, accessOfPattern } from '#policies/items/pattern-access'
 import { ownersOf } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
 import { portsOfPattern } from '#policies/patterns/port-sets'
 import { allowItems } from '#policies/review/decide/apply-decisions'
+import { writeOffers } from '#policies/review/decide/write-baselines'
 import { ownRangesOf } from '#policies/rules/own-ranges'
 import { ConflictRefusal } from '#policies/source/reject-conflicts'
 import { type StatedPattern, statePattern } from '#policies/store/pattern-decisions'
@@ -165,7 +167,13 @@ function tryWrite(
     const stated = candidates
       .flatMap((candidate) => writtenPatternsOf(assessment, candidate))
       .reduce((current, one) => assess(allowPattern(current, one, assess), current.judged), assessment)
-    allowItems(stated, candidates.flatMap(writtenItemsOf), assess)
+    const shared = candidates
+      .flatMap(writtenBaselinesOf)
+      .reduce(
+        (current, one) => assess(writeOffers(current, [one], [...current.judged], { assess }), current.judged),
+        stated,
+      )
+    allowItems(shared, candidates.flatMap(writtenItemsOf), assess)
     return 'written'
   } catch (error) {
     if (error instanceof ConflictRefusal) return error
@@ -180,6 +188,10 @@ function writtenItemsOf({ offer, namespace }: Candidate): readonly ListedItem[] 
   return leavesOf(offer)
     .filter(({ adds }) => adds !== undefined)
     .map((member) => ({ namespace, ...member }))
+}
+
+function writtenBaselinesOf({ offer: item }: Candidate): readonly Baseline[] {
+  return typeof item.offer === 'object' && verbsOf(item).includes('allow') ? [item.offer] : []
 }
 
 /** Returns the patterns that get rules if the offer is allowed: its own, or the stored one that has its id. */
@@ -234,6 +246,7 @@ function isNear(assessment: ClusterAssessment, candidate: Candidate, pattern: Pa
 const accessOfCandidate = memoize((assessment: ClusterAssessment) =>
   memoize((candidate: Candidate): readonly AccessSet[] => [
     ...writtenPatternsOf(assessment, candidate).flatMap(({ pattern }) => accessOfPattern(assessment, pattern)),
+    ...writtenBaselinesOf(candidate).map((baseline) => accessOfBaseline(assessment.inventory, baseline)),
     ...writtenItemsOf(candidate).flatMap((item) =>
       item.connections.flatMap((need) =>
         accessOfNeed(viewOf(assessment, item.namespace), need, { ...item, groups: assessment.namedGroupsOf(need) }),

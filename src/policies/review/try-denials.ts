@@ -1,17 +1,18 @@
 /** Writes the denials that a line can defeat in memory, so that none is listed which its write would refuse. */
 
+import { groupBy } from '#base/group-by'
 import { QueryError } from '#diagnosis/context/query-error'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { WriteConflict } from '#policies/check/conflicts-of-write'
 import { rowsByPlace } from '#policies/check/unchecked-lines'
 import type { Fact } from '#policies/items/facts'
-import { type Item, type ListedItem, leavesOf } from '#policies/items/item'
+import { type Item, itemToDeny, type ListedItem, leavesOf } from '#policies/items/item'
 import { closeText } from '#policies/items/rows/close-text'
 import { ConflictRefusal } from '#policies/source/reject-conflicts'
 import { denyItems } from './decide/apply-decisions'
 import { linesSettingOf } from './writer-setting'
 
-/** Returns the items whose denial one of Portolan's lines would defeat, each with that line. */
+/** Returns the items whose denial one of Portolan's lines would defeat, once for each such line. */
 export function findDefeatedDenials(
   assessment: ClusterAssessment,
   items: readonly ListedItem[],
@@ -19,33 +20,32 @@ export function findDefeatedDenials(
 ): readonly { readonly offer: Item; readonly fact: Fact }[] {
   const candidates = items.filter((item) => mayBeDefeated(assessment, item))
   const membersOf = (item: ListedItem): readonly ListedItem[] =>
-    leavesOf(item).map((member) => ({ namespace: item.namespace, ...member }))
+    leavesOf(item).map((member) => itemToDeny({ namespace: item.namespace, ...member }))
   const refusal = candidates.length === 0 ? undefined : tryDenials(assessment, candidates.flatMap(membersOf), assess)
   if (refusal === undefined) return []
   const rows = rowsByPlace(refusal.refused)
-  const conflicts = new Map(
-    refusal.conflicts.flatMap((conflict) =>
-      conflict.kind === 'rule-admits'
-        ? (rows.get(conflict.denial ?? '')?.lines ?? []).map(({ id }) => [id, conflict] as const)
-        : [],
-    ),
+  const conflicts = groupBy(
+    refusal.conflicts
+      .filter((conflict) => conflict.kind === 'rule-admits')
+      .flatMap((conflict) => (rows.get(conflict.denial ?? '')?.lines ?? []).map(({ id }) => ({ id, conflict }))),
+    ({ id }) => id,
   )
   const factOf = ({ line, admitted }: Extract<WriteConflict, { kind: 'rule-admits' }>): Fact => ({
     kind: 'admitted-by-line',
     place: line,
     command: admitted === undefined ? null : linesSettingOf(assessment, assess).commandOf('remove', admitted),
   })
-  return candidates.flatMap((offer) => {
-    const [conflict] = membersOf(offer)
+  return candidates.flatMap((offer) =>
+    membersOf(offer)
       .flatMap((member) => closeText(assessment, member, true).denials ?? [])
       .flatMap(({ line }) => conflicts.get(line.id) ?? [])
-    return conflict === undefined ? [] : { offer, fact: factOf(conflict) }
-  })
+      .map(({ conflict }) => ({ offer, fact: factOf(conflict) })),
+  )
 }
 
 /** True if a rule can outlast the denial: its choice says so, or it is a set, of which a stated line can have a part. */
-function mayBeDefeated({ decisions }: ClusterAssessment, { choices, widening, parts }: Item): boolean {
-  const isSet = widening !== undefined && parts.length === 0 && decisions.patterns.some(({ verb }) => verb === 'allow')
+function mayBeDefeated({ decisions }: ClusterAssessment, { choices, widening }: Item): boolean {
+  const isSet = widening !== undefined && decisions.patterns.some(({ verb }) => verb === 'allow')
   return choices.some(
     ({ verb, effect: { kind } }) =>
       verb === 'deny' &&

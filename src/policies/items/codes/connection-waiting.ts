@@ -194,7 +194,7 @@ function waitingItem(
       since: printDay(since),
       dueOn: printDay(due),
       daysLeft,
-      places: lines.map(({ place }) => place),
+      places: [...new Set(lines.map(({ place }) => place))],
     },
     owners,
     facts: [

@@ -8,7 +8,7 @@ import { type AnswerVerb, type ChoiceVerb, choiceVerbs } from '#policies/items/c
 import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
 import { isUnseenItemId } from '#policies/items/codes/record-incomplete'
 import { isAboutGoneEnd } from '#policies/items/codes/rule-unused'
-import { type ChosenItem, hasId, type ListedItem, verbsOf } from '#policies/items/item'
+import { type ChosenItem, hasId, itemToDeny, type ListedItem, verbsOf } from '#policies/items/item'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { needTitle } from '#policies/needs/need'
 import type { Pattern } from '#policies/patterns/pattern'
@@ -168,9 +168,8 @@ function rejectConflicts<Named extends ChosenId>(choices: readonly Named[], keyO
 function itemToDecide(review: Listing, { verb, id }: ChosenId, removesRules: boolean): ListedItem | undefined {
   const earlier = earlierDecision(review, id)
   const listed = findDecidedItem(review, id)
-  // Only as the item of a connection does its removal have to leave all other access as it is.
-  if (listed?.situation.kind === 'connection-waiting' && verb === 'deny' && verbsOf(listed).includes(verb))
-    return { ...listed, kind: 'denied' }
+  if (listed?.situation.kind === 'connection-waiting' && verb === 'deny' && takesVerb(listed, verb))
+    return itemToDeny(listed)
   const item =
     (listed && !countsAsAllowed(listed, verb, removesRules) ? listed : undefined) ??
     (earlier && earlier.verb !== 'accept' ? undefined : findAllowedItem(review, id))
