@@ -156,7 +156,7 @@ async function judgeAmongAll(verb: 'allow' | 'block' | 'remove', call: Call) {
   const { store, namespaces: found } = await openEntryDirectory(compiled, {})
   const objects = await readKnownObjects(quietIo, { directory, manifests: undefined }, { from: [manifests] }, false)
   const [client = '', server = ''] = wordsOf(call)
-  const command = commandOfAction({ kind: verb, connection: [client, server] }, undefined)
+  const command = commandOfAction({ kind: verb, connection: [client, server] }, {})
   const workspace = new Map(found.map((name) => [name, store.filesOf(name)]))
   const result = undefinedOnError(() => command(workspace, { ...settingOfDirectory(directory), objects }))
   return result && summarize(result.report)
