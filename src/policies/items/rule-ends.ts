@@ -46,6 +46,11 @@ export function beyondFiles(view: Assessed, access: readonly Access[]): readonly
     const matchExpressions = [...end.pods.matchExpressions, ...expressionsOf(selectorOfLabels(group.labels))]
     return { ...end, pods: { ...end.pods, matchExpressions } }
   })
-  const lacking = compareWith(accessOf(policiesInFiles(view.workspace, view.namespace)))
+  const lacking = compareWithFiles(view)
   return lacking(lacking(access).map((one) => ({ ...one, client: asMember(one.client), server: asMember(one.server) })))
 }
+
+/** Each applied rule is compared alone, and a hub has thousands, so all comparisons share one index of the files. */
+const compareWithFiles = memoize((view: Assessed) =>
+  compareWith(accessOf(policiesInFiles(view.workspace, view.namespace))),
+)
