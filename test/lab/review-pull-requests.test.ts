@@ -62,7 +62,7 @@ describeLab('the review of a pull request', () => {
 
   test('a first egress policy without DNS says so first', async () => {
     expect(await repositories().print('./no-dns/change --base ./no-dns/base')).toMatch(
-      /^UNKNOWN No traffic was checked. DNS stops for shop\/proxy\./,
+      /^UNKNOWN DNS stops for shop\/proxy\./,
     )
   })
 
