@@ -93,6 +93,16 @@ test.each(mistakes)('%s is one cause, which the first command repairs', async (_
   expect(await pull.check()).toMatchObject({ code: 0 })
 })
 
+test('many new calls are repaired without ids, because no record is at hand', async () => {
+  const pull = await pullRequest()
+  for (let at = 0; at < 11; at++) pull.deploy(`loader${at}`, { url: 'http://silo' })
+  const { out } = await pull.check()
+  const commands = [...out.matchAll(/portolan (policy allow \S+ \S+ \S+)/g)].map(([, command]) => command.split(' '))
+  expect(commands).toHaveLength(11)
+  for (const words of commands) expect(await pull.run(...words)).toMatchObject({ code: 0 })
+  expect(await pull.check()).toMatchObject({ code: 0 })
+})
+
 /** Runs the command of the message that has this number. */
 function runPrinted(pull: PullRequest, out: string, at: number) {
   const [, command] = [...out.matchAll(/```sh\nportolan (.*)\n/g)][at]

@@ -51,7 +51,7 @@ export function repairsOf(cause: ChangeCause, change: ChangeReview, setting: Rep
       ]
     }
     case 'calls':
-      return repairsOfCalls(cause.items, setting)
+      return repairsOfCalls(cause.items, change, setting)
     default: {
       const [item] = cause.items
       const ofLines = lineRepairsOf(item, change, setting)
@@ -63,10 +63,10 @@ export function repairsOf(cause: ChangeCause, change: ChangeReview, setting: Rep
   }
 }
 
-/** More commands than this take longer than one review with their ids. */
+/** More commands than this take longer than one review with their ids. Without a record, that review cannot end with status 0. */
 const maxCommands = 10
 
-function repairsOfCalls(items: ChangeCause['items'], setting: RepairSetting): readonly Repair[] {
+function repairsOfCalls(items: ChangeCause['items'], change: ChangeReview, setting: RepairSetting): readonly Repair[] {
   const proposed = items.flatMap((item) => {
     const choice = item.choices.find(({ verb }) => verb === 'allow')
     return choice !== undefined && canBeProposed(choice) && !mayBeIntruder(item) ? { item, choice } : []
@@ -81,7 +81,8 @@ function repairsOfCalls(items: ChangeCause['items'], setting: RepairSetting): re
   if (proposed.length === 0) return ofOthers
   const commandsFor = (own: readonly (readonly string[])[]): readonly string[] | undefined => {
     const commands = [...new Set(own.flat())]
-    return commands.length <= maxCommands && own.every(({ length }) => length > 0) ? commands : undefined
+    const isListed = change.isUnrecorded || commands.length <= maxCommands
+    return isListed && own.every(({ length }) => length > 0) ? commands : undefined
   }
   const byIds = setting.command + proposed.map(({ choice }) => ` --allow ${choice.id}`).join('')
   const calls = proposed.length === 1 ? 'the call' : `the ${counted(proposed.length, 'call')}`
