@@ -115,7 +115,7 @@ test.each([
     ['--deny', '00df69ed', '--allow', '3983c3ec'],
     ['--group', 'shop/role=search'],
   ],
-  ['a denied range inside a group', 'ports', ['--allow', '00df69ed', '--allow', '3983c3ec'], ['--deny', 'fc15d85c']],
+  ['a denied range inside a group', 'ports', ['--allow', '00df69ed', '--allow', '3983c3ec'], ['--deny', 'fcb92a7f']],
   ['a denied port inside a range', 'ports', ['--allow', '00df69ed'], ['--deny', '9a10da00']],
   ['a pattern around a denied block', 'pool', ['--deny', '3fd2a24b'], ['--allow', 'shop/hot -> 10.30.0.0/16:443']],
 ])('a compiler that ignores denials cannot write %s', async (name, record, earlier, words) => {
