@@ -61,7 +61,8 @@ describeLab('an installed chart', () => {
     const input = [...applied, ...newClient, '--values', 'r/desk/values.yaml']
     const [{ id }] = (await review('r', ...input)).items
     const { written } = await review('r', ...input, '--allow', id)
-    expect(new Set(written.map(dirname))).toEqual(new Set(['r/policies/desk']))
+    expect(written.filter((file) => dirname(file) !== 'r/policies/desk')).toEqual(['r/portolan-cluster.txt'])
+    expect(written.map(dirname)).toContain('r/policies/desk')
   })
 
   test('gets the values only for the release of the reviewed namespace', async () => {
