@@ -53,7 +53,7 @@ describe('the first screen', () => {
     const { code, out, text, lines } = await compare()
     expect([code, lines <= 40], out).toEqual([1, true])
     expect(text).toMatch(/^NOT READY .* would deny shop\/app0 → shop\/app1:8080, and 29 more.* Cut off .* Policy /)
-    expect(text).toMatch(/Fix .* policy review .* --allow .* Add -o wide/)
+    expect(text).toMatch(/Fix .* policy allow shop\/app0 shop\/app1:8080 .* Add -o wide/)
     for (const format of ['wide', 'md']) expect((await compare('-o', format)).text).toContain('shop/app28 →')
   })
 
