@@ -9,7 +9,7 @@ import { decisionsPathOf } from '#policies/store/decisions'
 import { rowsOf } from '#policies/store/decisions-text'
 import { parseFieldsOf, printWithFields, splitAtFields, splitVerb } from '#policies/store/line-fields'
 import type { EndWord } from '#policies/store/lines/end-word'
-import { platformKeys } from '#policies/store/lines/platform-line'
+import { platformKeys, uncheckedSeparator } from '#policies/store/lines/platform-line'
 import { parseRow, printRowSet, type Row, workloadEndsOf } from '#policies/store/lines/row'
 import { linesIn, mergeLines, type UnmergedFile } from './merge-lines'
 import type { Dispute } from './merge-problems'
@@ -91,7 +91,7 @@ function mergePlatformLines(file: UnmergedFile): { readonly line: string | undef
     const [former, own, other] = versions.map(({ values }) => values.get(key))
     if (own === former || other === former || own === other) fields[key] = own === former ? other : own
     // The doubts of both sides last.
-    else if (key === 'unchecked') fields[key] = [own, other].filter(Boolean).join('; ')
+    else if (key === 'unchecked') fields[key] = [own, other].filter(Boolean).join(uncheckedSeparator)
     else return { path: file.path, subject: `the field ${key} of the platform`, ours: [ours], theirs: [theirs] }
   }
   return { line: printWithFields('platform', fields) }

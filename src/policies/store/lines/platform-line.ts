@@ -122,6 +122,9 @@ export function parsePlatformLine(
 
 const isPrivate = (range: Prefix): boolean => privateRanges.some((block) => containsPrefix(block, range))
 
+/** Separates the entries of the field `unchecked`, which can have commas and spaces themselves. */
+export const uncheckedSeparator = '; '
+
 export function printPlatformLine(line: PlatformLine): string {
   const { kind, hasCiliumPolicies, namePolicyKind, dns, families = [], ownRanges = [] } = line
   const printList = (words: readonly string[], separator = ','): string | undefined =>
@@ -146,6 +149,6 @@ export function printPlatformLine(line: PlatformLine): string {
     api_server: printEnds(line.apiServers),
     mesh: line.hasMesh && 'yes',
     cluster: line.isAssumed && 'unread',
-    unchecked: printList(line.unchecked ?? [], '; '),
+    unchecked: printList(line.unchecked ?? [], uncheckedSeparator),
   })
 }
