@@ -9,7 +9,7 @@ import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
 import { type Pattern, podEndsOf } from '#policies/patterns/pattern'
 import { inheritedRowOf } from '#policies/reconcile/inherit-rows'
 import { convertedNamespaceOf } from '#policies/reconcile/target-of-files'
-import { expandRow, type StoredRow } from '#policies/store/access-file'
+import { type AccessFile, expandRow, type StoredRow } from '#policies/store/access-file'
 import { replaceRows, withRowFields } from '#policies/store/change-rows'
 import { parseAccessOf, type StoredFile } from '#policies/store/decision-store'
 import { withDefinedRows } from '#policies/store/define-workloads'
@@ -25,6 +25,7 @@ import {
 import type { PlatformLine } from '#policies/store/lines/platform-line'
 import type { LineContext } from '#policies/store/lines/resolve-word'
 import { isStatedRow, patternsOfRow, type Row, rowOfPattern, rowPortsOf, storedIdOf } from '#policies/store/lines/row'
+import { titledDecisionOf } from '#policies/store/lines/titled-decision'
 import { indexWorkloads, type WorkloadFinder, workloadsAt } from '#policies/store/lines/workload-line'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import { keyOfPermit, permitsInFile } from '#policies/store/permits'
@@ -73,7 +74,8 @@ type TypedLine = {
 }
 
 function typedLinesOf(workspace: Workspace, namespace: string, ids: ReadonlySet<string>): readonly TypedLine[] {
-  const { context, rows } = parseAccessOf(convertedNamespaceOf(workspace, namespace).file)
+  const file = parseAccessOf(convertedNamespaceOf(workspace, namespace).file)
+  const { context, rows } = file
   return rows.flatMap((stored): readonly TypedLine[] => {
     const { row, place, patterns } = stored
     if (isStatedRow(row))
@@ -86,7 +88,7 @@ function typedLinesOf(workspace: Workspace, namespace: string, ids: ReadonlySet<
       .flatMap((port) => patternsOfRow({ ...row, ports: rowPortsOf([port]) }))
       .flatMap((pattern) => {
         const [line] = linesOfRow(context, rowOfPattern(row.verb, pattern, row.fields), place)
-        if (line?.title === undefined || !ids.has(line.id) || hasFurtherRows(rows, line.id)) return []
+        if (line?.title === undefined || !ids.has(line.id) || idsWithFurtherRows(file).has(line.id)) return []
         // The line of a wait holds that wait, and its further rows end with it.
         const fields =
           row.verb === 'wait' ? withRowFields(row, { by: 'pattern', answer: 'elsewhere' }).fields : row.fields
@@ -102,11 +104,10 @@ function mayLackRows({ hasMesh, seesClusterIps }: PlatformLine, { verb, fields }
   return by === undefined || (['id', 'bulk', 'answer'].includes(by) && Boolean(hasMesh || seesClusterIps))
 }
 
-function hasFurtherRows(rows: readonly StoredRow[], id: string): boolean {
-  return storedIdsOf(rows).has(id)
-}
-
-const storedIdsOf = memoize((rows: readonly StoredRow[]) => new Set(rows.map(({ row }) => storedIdOf(row))))
+const idsWithFurtherRows = memoize(
+  ({ context, rows }: AccessFile) =>
+    new Set(rows.map(({ row }) => titledDecisionOf(context, row)?.id ?? storedIdOf(row))),
+)
 
 /** It reads objects only if no other line has the server and the port, or if the platform needs more than the lines have. */
 function neededPartsOf(

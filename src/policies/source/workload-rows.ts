@@ -10,7 +10,7 @@ import { splitVerb } from '#policies/store/line-fields'
 import type { EndWord } from '#policies/store/lines/end-word'
 import { wordOfPattern } from '#policies/store/lines/end-word'
 import type { Row } from '#policies/store/lines/row'
-import { isDerivedRow, printRow } from '#policies/store/lines/row'
+import { isConnectionTitle, isDerivedRow, printRow } from '#policies/store/lines/row'
 import type { WorkloadEnd } from '#policies/store/lines/workload-line'
 import { isWordOf, parseWorkloadLine, printWorkloadLines } from '#policies/store/lines/workload-line'
 import type { PodsInput } from './match-pods'
@@ -39,7 +39,7 @@ export function renamedRowsOf(row: Row, former: WorkloadEnd, successor: Workload
 }
 
 function isTitle(key: string, value: string): boolean {
-  return key === 'for' && value.startsWith('=')
+  return key === 'for' && isConnectionTitle(value)
 }
 
 /** Returns the same file if nothing is replaced. A line that goes takes its comments with it. */

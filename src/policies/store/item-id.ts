@@ -31,6 +31,7 @@ export function idOfGroup(set: LabeledPods): string {
 }
 
 export const dnsProxyId = itemId('fragile', '', 'dns proxy')
+export const dnsProxyTitle = 'the DNS proxy'
 
 /** `direction` is that of the namespaces' pods, and `port` has its protocol, as in `9102/TCP`. */
 export function idOfBaselineKey(direction: Direction, peerKey: string, port: string): string {

@@ -22,7 +22,7 @@ import { anyNamespace } from '#policies/record/required-labels'
 import type { AddedRow } from '#policies/source/choice-text'
 import { titleOfDecision } from '#policies/store/decisions'
 import { printSubject } from '#policies/store/decisions-text'
-import { dnsProxyId } from '#policies/store/item-id'
+import { dnsProxyId, dnsProxyTitle } from '#policies/store/item-id'
 import { accessOfRows, type OpeningRow, rowsForDns, rowsOfOpening } from './opening-rows'
 import { rejectUnchosen } from './reject-unchosen'
 
@@ -48,7 +48,7 @@ export function rowsOfOffers(
     .map((name) => viewOf(before, name))
     .filter(lacksDnsProxy)
     .flatMap((view) =>
-      rowsForDns(view, { verb: 'allow', id: dnsProxyId, title: 'the DNS proxy', by: 'id', date, lookups: ['*'] }),
+      rowsForDns(view, { verb: 'allow', id: dnsProxyId, title: dnsProxyTitle, by: 'id', date, lookups: ['*'] }),
     )
   return [...ofBaselines, ...ofProxy]
 }

@@ -49,7 +49,7 @@ function withName(context: LineContext, row: Row, line: LineFacts): Row {
   const labeled = (plain: Row): Row | undefined =>
     isNamed(plain) ? plain : [withRowFields(plain, { for: label })].find(isNamed)
   const needsId = row.fields.has('wait') || row.fields.has('calls') || needsIdOfDenial(row, line)
-  const unstamped = needsId ? undefined : labeled(row)
+  const unstamped = needsId ? undefined : (labeled(row) ?? [withRowFields(row, { for: title })].find(isNamed))
   if (unstamped !== undefined) return unstamped
   const stamped = withRowFields(row, { id: printRowId(row, id) })
   return labeled(stamped) ?? withRowFields(stamped, { for: title === undefined ? label : `=${title}` })

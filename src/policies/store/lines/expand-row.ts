@@ -39,19 +39,21 @@ import type { EndWord } from './end-word'
 import { listedPorts } from './expand-stated'
 import { type LineContext, lookupLinesOf, type ResolvedEnd, resolveWord, subjectsOfLine } from './resolve-word'
 import { isWorkloadField, printRowPorts, type Row, storedIdOf } from './row'
+import { type TitledDecision, titledDecisionOf } from './titled-decision'
 import { parsePodsWord } from './workload-line'
 
 /** Returns nothing if the file does not define one of its words. */
 export function linesOfRow(context: LineContext, row: Row, place: string): readonly AccessLine[] {
   if (unresolvedWordsOf(context, row).length > 0) return []
-  const id = storedIdOf(row)
+  const titled = titledDecisionOf(context, row)
+  const id = titled?.id ?? storedIdOf(row)
   const [clients = [], servers = []] = accessSides.map((side) => endsOfSide(context, row, side, id !== undefined))
   const ports = row.ports?.list ?? [allPorts]
   const parts =
     id === undefined ? (row.verb === 'deny' ? ports.flatMap(withProtocols) : ports).map((port) => [port]) : [ports]
   return clients.flatMap((client) =>
     servers.flatMap((server) =>
-      parts.flatMap((own) => linesOfConnection(context, row, { client, server, ports: own, id, place })),
+      parts.flatMap((own) => linesOfConnection(context, row, { client, server, ports: own, id, titled, place })),
     ),
   )
 }
@@ -93,6 +95,7 @@ function endsOfSide(context: LineContext, row: Row, side: LineSide, hasId: boole
 type RowConnection = Readonly<Record<LineSide, ResolvedEnd>> & {
   readonly ports: readonly AccessPort[]
   readonly id: string | undefined
+  readonly titled: TitledDecision | undefined
   readonly place: string
 }
 
@@ -180,7 +183,8 @@ function nameOfConnection(
   connection: RowConnection,
   by: LineFacts['by'],
 ): Pick<LineFacts, 'id' | 'title'> {
-  const { client, server, ports, id } = connection
+  const { client, server, ports, id, titled } = connection
+  if (titled !== undefined) return titled
   const home = [...client.ends, ...server.ends].map(namespaceOfEnd).find((name) => name !== undefined) ?? ''
   const label = fields.get('for')
   if (label === 'none') {

@@ -9,6 +9,7 @@ import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { EndWord } from './end-word'
 import { type LineContext, resolveWord, subjectsOfLine } from './resolve-word'
 import { fieldsOf, printRowId, printRowPorts, type Row, rowPortsOf } from './row'
+import { titledDecisionOf } from './titled-decision'
 
 /** The rule at one end, in the words of a row. */
 export type RowPart = {
@@ -27,10 +28,12 @@ export function ownerOfStated({ id, text, reason }: StatedPattern): RowOwner {
 
 /** Returns the further rows of a decision. */
 export function rowsOfParts(context: LineContext, parts: readonly RowPart[], owner: RowOwner): readonly Row[] {
-  return rowsOfSets(context, parts, owner).map((row) => ({
-    ...row,
-    fields: new Map([...row.fields, ['for', `=${owner.title}`], ['id', printRowId(row, owner.id)]]),
-  }))
+  const { id, title } = owner
+  return rowsOfSets(context, parts, owner).map((row) => {
+    const titled = { ...row, fields: new Map([...row.fields, ['for', title]]) }
+    if (titledDecisionOf(context, titled)?.id === id) return titled
+    return { ...row, fields: new Map([...row.fields, ['for', `=${title}`], ['id', printRowId(row, id)]]) }
+  })
 }
 
 /** Returns each rule that a row has in its file. */

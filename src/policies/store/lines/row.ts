@@ -77,7 +77,8 @@ const parseNumberedPorts = parsingOnce((text, place) => rowPortsOfPattern(parseP
 
 /** Some plugins ignore `endPort`, so the list of an imported rule must not become a range. */
 function parsePortsOfRow(text: string, fields: Row['fields'], place: string): RowPorts {
-  const ports = parseRowPorts(text, fields.has('by') || fields.has('id'), place)
+  const isWritten = fields.has('by') || fields.has('id') || isConnectionTitle(fields.get('for') ?? '')
+  const ports = parseRowPorts(text, isWritten, place)
   const listed = fields.get('by') === 'adopted' && !fields.has('id') ? parseRulePorts(text) : undefined
   return listed !== undefined && listed.length > ports.list.length
     ? { ...ports, text: printRowPorts(listed), list: listed }
@@ -209,6 +210,11 @@ export function fieldsOf(values: Readonly<Record<string, string | false | undefi
 
 export function workloadEndsOf({ clients, servers }: Row): readonly WorkloadEnd[] {
   return [...clients, ...servers].flatMap(({ pattern }) => (pattern?.kind === 'workload' ? pattern : []))
+}
+
+/** True for a value of `for` that is a whole connection, and not the name of one end. */
+export function isConnectionTitle(text: string): boolean {
+  return text.startsWith('=') || / (?:→|->) /.test(text)
 }
 
 /** True for `KIND/NAME`, if that can become the name of a file. A flow can have any string as the name of a workload. */
