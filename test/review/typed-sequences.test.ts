@@ -7,7 +7,7 @@ const seedsOf = (count: number, offset: number): readonly number[] =>
   Array.from({ length: Math.ceil(count * fuzzFactor) }, (_, at) => seedOfRun() + offset + at)
 
 /** Each of these has found a fault. */
-const regressions = [5037, 8_100_015]
+const regressions = [1012, 1968, 5037, 8_100_015]
 
 test.each([...seedsOf(9, 0), ...regressions])('seed %i has no false OK and no false alarm', async (seed) => {
   expect(await checkSequence(seed, false)).toBeUndefined()

@@ -8,8 +8,10 @@ import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
 import { parseComponent } from '#objects/manifests/kinds/component'
 import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { ExceptedPattern } from '#policies/check/known-ends'
 import { isKubernetesPolicy, namespaceOf } from '#policies/files/policy-manifest'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
+import { podEndsOf } from '#policies/patterns/pattern'
 import type { KnownCluster, KnownObjects } from '#policies/source/lines-setting'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
 import { listInput } from '#policies/store/workspace'
@@ -34,8 +36,20 @@ export function knownObjectsOfEnds(
   const clusterOfEnds = memoize((workspace: Workspace): KnownCluster => {
     const all = (): KnownCluster => ofAll()(workspace)
     const own = ofEnds(filesOfEnds(workspace, ends))
+    // A denial can have its other end anywhere, and that end looks open without its policies.
+    const isOfEnds = ({ pattern }: ExceptedPattern): boolean =>
+      podEndsOf(pattern).every(({ namespace }) => ends.includes(namespace))
     return {
       ...own,
+      reach(question) {
+        const reached = own.reach(question)
+        return reached.kind === 'none' || isOfEnds(question) ? reached : all().reach(question)
+      },
+      findLostCall(other, question) {
+        const call = own.findLostCall(other, question)
+        return call === undefined || isOfEnds(question) ? call : all().findLostCall(other, question)
+      },
+      findForwardedCall: (question) => (isOfEnds(question) ? own : all()).findForwardedCall(question),
       findWorkloads: (namespace, name) => (hasEnd(ends, namespace) ? own : all()).findWorkloads(namespace, name),
       hasMesh: () => all().hasMesh(),
       pods: () => all().pods(),
