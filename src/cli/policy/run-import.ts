@@ -80,7 +80,7 @@ async function importDirectory(io: Io, directory: string, flags: LinesFlags): Pr
 
 async function readInput(io: Io, directory: string, flags: LinesFlags): Promise<ImportInput> {
   const { charts, download, values } = flags
-  const reading = { charts, download, values, snapshots: await snapshotsAmong(flags.from) }
+  const reading = { charts, download, values, snapshots: await snapshotsAmong(directory, flags.from) }
   const { store, namespaces } = isDirectory(directory)
     ? await openEntryDirectory(directory, reading)
     : { store: await openPolicies(directory, reading, undefined), namespaces: [] }

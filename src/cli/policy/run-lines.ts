@@ -37,6 +37,7 @@ import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import type { OpenOptions, PolicyStore } from '#sources/policies/open-policies'
 import { resolveMerge } from '#sources/policies/resolve-merge'
 import { writeFiles } from '#sources/policy-directory'
+import { isWithin } from '#sources/repository/boundary'
 import { relative } from '#system/paths'
 import type { ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
@@ -94,7 +95,7 @@ async function runOnCluster(
   const isOther = ends && ((namespace: string): boolean => !ends.some((end) => matchesGlob(end, namespace)))
   // The command reads the manifests for the policies, and for the objects.
   const parse = createPolicyParser(() => true, isOther)
-  const reading = { charts, download, values, parse, snapshots: await snapshotsAmong(flags.from) }
+  const reading = { charts, download, values, parse, snapshots: await snapshotsAmong(directory, flags.from) }
   tuneCompilerForRepository(directory)
   const { today, commandOf, compileCommand } = settingOfDirectory(directory)
   const isCheck = action.kind === 'check'
@@ -204,12 +205,14 @@ async function openLines(directory: string, options: OpenOptions, action: LinesL
   return { store, workspace, repaired: [...relisted, ...repairs].map(([path]) => path) }
 }
 
-/** A file of `--from` is no manifest that the directory deploys if it is an export of a cluster. */
-export async function snapshotsAmong(from: readonly string[] = []): Promise<readonly string[]> {
+/** A file of `--from` is no manifest that the repository deploys if it is an export of a cluster, or a copy of Portolan's policies. */
+export async function snapshotsAmong(directory: string, from: readonly string[] = []): Promise<readonly string[]> {
   const exports = await Promise.all(
-    from
-      .filter(isFile)
-      .map(async (path) => (/^\s*"?(?:uid|podIPs?)"?: /m.test(decodeBytes(await readFile(path))) ? [path] : [])),
+    from.filter(isFile).map(async (path) => {
+      const text = decodeBytes(await readFile(path))
+      const isCopy = !isWithin(directory, path) && /managed-by"?: *"?portolan\b/.test(text)
+      return isCopy || /^\s*"?(?:uid|resourceVersion|podIPs?)"?: /m.test(text) ? [path] : []
+    }),
   )
   return exports.flat()
 }
