@@ -110,6 +110,12 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
     expect(await series('forbidden_access')).toHaveLength(count)
   })
 
+  test('the acceptance of an earlier doubt keeps the alert for a denied set with its title', async () => {
+    const title = 'shop/web → data/db:5000-6000'
+    await apply(carrier('data', `deny 12345678 ${title}`, `accept 87654321 ${title}`), hotfix)
+    expect(await series('forbidden_access')).toHaveLength(1)
+  })
+
   test("an exception counts only in the guarantee's own copy", async () => {
     const exception = 'except shop/* -> data/*:5432 | from="shop/* -> data/*"'
     const review = await apply(carrier('data', guarantee), carrier('shop', guarantee, exception), hotfix)

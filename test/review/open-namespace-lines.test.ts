@@ -33,7 +33,7 @@ describe('beside a handwritten policy for one workload', () => {
     expect([code, await shop.works('tools/box', 'shop/api:8080')]).toEqual([1, true])
     shop.type(ofShop, 'deny tools/box -> shop/api')
     await shop.compile(...objects)
-    expect(await shop.compile('--check')).toMatchObject({ code: 1, out: expect.stringContaining('shop/api:*') })
+    expect(await shop.compile('--check')).toMatchObject({ code: 1, out: expect.stringContaining('shop/api:8080') })
   })
 
   test('policy remove leaves no empty policy, which would outlast the handwritten one', async () => {

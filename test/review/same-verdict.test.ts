@@ -1,4 +1,5 @@
 /** The verdict depends only on the files and the objects: not on the command, and not on an earlier run. */
+import { execFileSync } from 'node:child_process'
 import { describe, expect, test } from 'vitest'
 import { addressOf, deployment } from '../support/cluster-sketch'
 import { statedCluster } from '../support/stated-cluster'
@@ -65,10 +66,67 @@ test('a block that a wider line defeats writes nothing, and its printed command 
   const { code, out } = await shop.policy('block', 'shop/web', 'shop/db')
   expect([code, shop.read(access)]).toEqual([1, before])
   expect(out).toContain('No file was changed')
+  expect(out).toMatch(/admits\s+shop\/web\s+→\s+shop\/db:8080\./)
   expect(out).toContain("portolan policy remove 'shop/*' shop/db:8080")
   expect((await shop.policy('print')).code).toBe(0)
   expect((await shop.policy('remove', 'shop/*', 'shop/db:8080')).code).toBe(0)
   expect((await shop.policy('block', 'shop/web', 'shop/db')).code).toBe(0)
+})
+
+describe.each([
+  ['without objects', []],
+  ['with the manifests', manifests],
+])('the removal of a wide line, %s', (_name, flags) => {
+  test.each([
+    ['shop/*', 'shop/web -> shop/*:8080'],
+    ['shop/tier=front', 'shop/web -> shop/db:8080'],
+  ])('for %s succeeds beside the line %s, and names it', async (client, wanted) => {
+    const shop = await compiledShop([`allow ${client} -> shop/db:8080`, `allow ${wanted}`], ...flags)
+    const { code, out } = await shop.policy('remove', client, 'shop/db:8080')
+    expect([code, out]).toEqual([0, expect.stringMatching(/stays,\s+and\s+allows\s+shop\/web/)])
+    expect(shop.read(access)).toContain(`allow ${wanted}`)
+  })
+
+  test('fails beside a line for all of its clients', async () => {
+    const shop = await compiledShop(['allow shop/tier=front -> shop/db:8080', 'allow shop/* -> shop/db:8080'], ...flags)
+    expect((await shop.policy('remove', 'shop/tier=front', 'shop/db:8080')).code).toBe(1)
+  })
+
+  test('fails if no line has those words, and another has a part', async () => {
+    const shop = await compiledShop(['allow shop/web -> shop/*:8080'], ...flags)
+    expect((await shop.policy('remove', 'shop/*', 'shop/db:8080')).code).toBe(1)
+  })
+})
+
+test.each([
+  ['internet', '0.0.0.0/0:443'],
+  ['81.2.69.7:443', '81.2.69.0/24:443'],
+])('allow names the denial of %s, which the rule for %s leaves out', async (denied, server) => {
+  const shop = await compiledShop([`deny shop/web -> ${denied}`, 'deny shop/api -> internet'], ...manifests)
+  const words = (await shop.policy('allow', 'shop/web', server)).out.replaceAll(/\s+/g, ' ')
+  expect(words).toContain('apart from the denied addresses')
+  expect(words.match(/The denial of \S+ → [^:]+/g)).toEqual([`The denial of shop/web → ${denied.split(':')[0]}`])
+})
+
+test('a dump of the applied policies in the repository is no second version of the files', async () => {
+  const shop = await compiledShop(['allow shop/web -> shop/api:8080'], ...manifests)
+  execFileSync('git', ['init', '-q', shop.path('.')])
+  const marker = 'policies/portolan-cluster.txt'
+  shop.write(marker, `${shop.read(marker).replace(/^manifests.*/m, '')}\nmanifests ..\n`)
+  shop.write('dumps/applied.yaml', (await shop.policy('print')).out.replaceAll('8080', '9090'))
+  expect((await shop.policy('compile', '--check')).code).toBe(3)
+  expect((await shop.policy('compile', '--check', '--from', './dumps/applied.yaml')).code).toBe(0)
+})
+
+test('the acceptance of something else with the title of a denied set does not excuse its rule', async () => {
+  const shop = await compiledShop(['deny shop/web -> shop/db:8000-8099'], ...manifests)
+  const spec = '{podSelector: {}, policyTypes: [Ingress, Egress], ingress: [{}], egress: [{}]}'
+  shop.write(
+    'policies/open.yaml',
+    `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: shop, name: open}, spec: ${spec}}`,
+  )
+  shop.write('policies/portolan-decisions.txt', 'format 3\naccept 87654321 shop/web → shop/db:8000-8099\n')
+  expect(await shop.policy('compile')).toMatchObject({ code: 1, out: expect.stringContaining('shop/open admits') })
 })
 
 describe.each([

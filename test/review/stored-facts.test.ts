@@ -91,13 +91,16 @@ test.each([
   shop.becomes(...plain)
   expect(await shop.policy('compile')).toMatchObject({ code: 0 })
   shop.becomes(...objects, ...apiServer('10.1.5.5'))
-  const refusal = expect.stringMatching(new RegExp(`Cluster DNS is not where.*${lacked}`))
+  const refusal = expect.stringMatching(new RegExp(`do not fit the cluster:\\s+Cluster DNS is not where.*${lacked}`))
   expect(await shop.policy('apply', '--dry-run')).toMatchObject({ code: 2, err: refusal })
   expect(await shop.policy('print')).toMatchObject({ code: 1, out: '', err: refusal })
   expect((await shop.policy('compile', '--check')).code).toBe(1)
   expect((await shop.policy('allow', 'mill/web', 'mill/db:8080')).code).toBe(1)
 
-  expect(await shop.policy('compile')).toMatchObject({ code: 0 })
+  expect(await shop.policy('compile')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/Opens +mill\/\* → cluster DNS/),
+  })
   expect(shop.access()).toContain(lacked)
   expect(await shop.policy('compile', '--check')).toMatchObject({ code: 0 })
   expect(await shop.policy('print')).toMatchObject({ code: 0, err: '' })

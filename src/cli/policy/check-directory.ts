@@ -7,7 +7,7 @@ import { printDay } from '#flows/instant'
 import type { CheckRemarks } from '#policies/apply/rollout-report'
 import { checkFiles } from '#policies/check/check-files'
 import type { FilesClaim, FilesVerdict } from '#policies/check/verdict'
-import { stopsDeployment } from '#policies/check/verdict'
+import { isOfStoredFact, stopsDeployment } from '#policies/check/verdict'
 import type { KnownObjects } from '#policies/source/lines-setting'
 import { storeOf, type Workspace } from '#policies/store/workspace'
 import { wordConflict, wordDoubt } from '#policies/words/conflict-words'
@@ -74,8 +74,9 @@ function needsCompiling({ conflicts }: FilesVerdict): boolean {
 }
 
 function wordRefusal(verdict: FilesVerdict, { refusal, directory }: CheckedDirectory): readonly string[] {
+  const isOutdated = verdict.conflicts.filter(stopsDeployment).every(isOfStoredFact)
   return [
-    `portolan: ${refusal}, because the files contradict each other:`,
+    `portolan: ${refusal}, because the files ${isOutdated ? 'do not fit the cluster' : 'contradict each other'}:`,
     ...verdict.conflicts.flatMap(wordConflict).map((line) => `  ${line}`),
     ...(needsCompiling(verdict) ? [`First run: ${shellCommand`portolan policy compile ${directory}`}`] : []),
   ]

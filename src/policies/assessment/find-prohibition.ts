@@ -14,7 +14,7 @@ import { keyOfNeed, namedEnd, namespacesOf, workloadEnd } from '#policies/needs/
 import { dayMicros } from '#policies/record/traffic'
 import { acceptancesOfDenial, type DeniedKeys } from '#policies/store/admissions'
 import { copiesOf } from '#policies/store/copied-decisions'
-import type { Denial } from '#policies/store/decisions'
+import type { Denial, StoredDecision } from '#policies/store/decisions'
 import { titleOfDecision } from '#policies/store/decisions'
 import { isSet, namespacesInSubject, parseTitledEnd } from '#policies/store/titled-ends'
 import type { ClusterAssessment } from './assess-cluster'
@@ -69,8 +69,12 @@ function bindingDenialsOf(deciding: Deciding, need: Need): readonly Denial[] {
 
 /** The user can accept that a wider rule admits a denied connection. */
 export function isAdmissionAccepted(deciding: Deciding, denial: Denial): boolean {
+  return admissionsOf(deciding, denial).length > 0
+}
+
+export function admissionsOf(deciding: Deciding, denial: Denial): readonly StoredDecision[] {
   const titled = { id: denial.id, title: titleOfDecision({ subject: denial }) }
-  return acceptancesOfDenial(deciding.decisions, titled, () => keysOfDenial(deciding, denial)).length > 0
+  return acceptancesOfDenial(deciding.decisions, titled, () => keysOfDenial(deciding, denial))
 }
 
 function keysOfDenial(deciding: Deciding, denial: Denial): DeniedKeys {
@@ -78,10 +82,10 @@ function keysOfDenial(deciding: Deciding, denial: Denial): DeniedKeys {
     ...ownersAt(deciding, denial, side).map(workloadEnd),
     namedEnd(denial[side], parseTitledEnd(denial[side])?.kind === 'name' ? 'name' : 'fixed'),
   ]
-  const keys = isSet(denial)
-    ? []
-    : endsAt('source').flatMap((source) => endsAt('target').map((target) => keyOfNeed({ ...denial, source, target })))
-  return { homes: namespacesInSubject(denial), keys }
+  const keys = endsAt('source').flatMap((source) =>
+    endsAt('target').map((target) => keyOfNeed({ ...denial, source, target })),
+  )
+  return { homes: namespacesInSubject(denial), keys, isSet: isSet(denial) }
 }
 
 function earliestOf(times: readonly (Instant | undefined)[]): Instant | undefined {

@@ -15,6 +15,7 @@ import { compiledNamespaceOf, convertedNamespaceOf } from '#policies/reconcile/t
 import { parseAccessOf } from '#policies/store/decision-store'
 import { patternsOfRow } from '#policies/store/lines/row'
 import { unfinishedNamespacesOf } from '#policies/store/namespace-fields'
+import type { Permit } from '#policies/store/permits'
 import type { Workspace } from '#policies/store/workspace'
 import { allowedConnectionOf, allowedConnectionsIn, hasEndIn } from './allowed-connections'
 import { conflictsOfAcceptances } from './check-acceptances'
@@ -44,7 +45,7 @@ import { forbiddenByGuarantees } from './guarantees'
 import { withInheritedWorkloads } from './inherited-workloads'
 import type { CheckedFiles, ObjectFacts } from './known-ends'
 import { patternOfConnection } from './known-ends'
-import { notesOfLine, notesOfUnreadEnds } from './notes-of-line'
+import { linesForPartsOf, notesOfLine, notesOfUnreadEnds } from './notes-of-line'
 import { rejectBrokenFiles } from './reject-broken-files'
 import { isTypedDenial, lastingDoubtsOf, markOfRow, rowsByPlace } from './unchecked-lines'
 import type { CheckResults, FilesClaim, FilesVerdict, LineConflict, LineDoubt, LineNote, WrongEnd } from './verdict'
@@ -146,19 +147,22 @@ function checkDirectory(
   ]
 }
 
+type ConnectionClaim = Extract<FilesClaim, { readonly pattern: Pattern }>
+
 /** An old fault at an end of the connection is named, and does not affect the status. */
 function checkConnection(
   files: CheckedFiles,
   ends: readonly string[],
-  { kind, pattern, address, former }: Extract<FilesClaim, { readonly pattern: Pattern }>,
+  claim: ConnectionClaim,
 ): readonly Partial<CheckResults>[] {
+  const { kind, pattern, address } = claim
   const { workspace } = files
   const others = conflictsOfRules(workspace, compareSource(workspace, '', ends)).map(
     ({ namespace }): LineNote => ({ kind: 'other-lines', namespace }),
   )
   const notes = [...others, ...conflictsOfWorkloads(files, ends)]
   const results =
-    kind === 'allowed' ? checkAllowedLine(files, ends, pattern, address) : checkDeniedLine(files, ends, pattern, former)
+    kind === 'allowed' ? checkAllowedLine(files, ends, pattern, address) : checkDeniedLine(files, ends, claim)
   return [...results, { notes }]
 }
 
@@ -215,16 +219,17 @@ function checkAllowedLine(
 function checkDeniedLine(
   files: CheckedFiles,
   ends: readonly string[],
-  pattern: Pattern,
-  former: Workspace,
+  { pattern, former, isOfWideLine }: ConnectionClaim,
 ): readonly Partial<CheckResults>[] {
   const stored = deniedPatternsIn(files.workspace, ends).filter(
     (one) => printPattern(one.pattern) === printPattern(pattern),
   )
   const places = stored.flatMap((one) => one.places)
   const connection = typedConnectionOf(pattern)
+  const staying = isOfWideLine ? linesForPartsOf(files, ends, pattern) : undefined
+  const isSpared = staying && ((permit: Permit): boolean => staying.some(({ place }) => place === permit.facts.place))
   const parts = denialsOfPattern(files.workspace, pattern).flatMap(
-    (one) => forbiddenByDenial(files, one, 'cluster') ?? [],
+    (one) => forbiddenByDenial(files, one, 'cluster', isSpared) ?? [],
   )
   // A denial of every port has one part for each protocol.
   const whole: ForbiddenSet = {
@@ -238,7 +243,7 @@ function checkDeniedLine(
   return [
     checkForbidden(files, whole),
     ...checkServerOfDenial(files, former, { pattern, places }),
-    { notes: notesOfLine(files, 'block', pattern) },
+    { notes: [...notesOfLine(files, 'block', pattern), ...(staying ?? [])] },
   ]
 }
 

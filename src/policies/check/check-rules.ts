@@ -2,7 +2,6 @@
 
 import { beyond } from '#policies/access/beyond'
 import { isPods } from '#policies/patterns/pattern'
-import { writtenRulesOf } from '#policies/reconcile/own-policies'
 import { lineOfRule } from '#policies/reconcile/refuse-edits'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
 import { convertedNamespaceOf } from '#policies/reconcile/target-of-files'
@@ -32,7 +31,7 @@ export function conflictsOfRules(
     const conflict: RulesDiffer = {
       kind: 'rules-differ',
       namespace,
-      opened: lacksDnsRule(compared) ? [...opened, `${namespace}/* → cluster DNS`] : opened,
+      opened,
       closed,
       defaultDenies,
       undefinedLines: undefinedLinesOf(compared),
@@ -49,12 +48,6 @@ function withoutEndedWaits(workspace: Workspace, compared: ComparedNamespace): C
   const waiting = storedLines.permits.filter(({ facts, direction }) => facts.verb === 'wait' && direction === 'ingress')
   const stale = comparison.stale.filter(({ rule }) => beyond([rule], waiting).length > 0)
   return { ...compared, comparison: { ...comparison, stale } }
-}
-
-/** A missing default deny is named as a whole. */
-function lacksDnsRule({ comparison: { missing, unclosed }, target }: ComparedNamespace): boolean {
-  const queries = missing.filter(({ permits }) => permits.some(({ facts }) => facts.by === 'platform'))
-  return !unclosed.includes('egress') && beyond(queries, writtenRulesOf(target)).length > 0
 }
 
 function undefinedLinesOf({ file, line }: CompiledNamespace): readonly string[] {

@@ -84,11 +84,18 @@ export function describeDifferences(workspace: Workspace, compared: readonly Com
       })
     return { opened, closed }
   })
+  const ofDns = compared.filter(lacksDnsRule).map(({ line }) => `${line.name}/* → cluster DNS`)
   return {
-    opened: [...new Set(changes.flatMap(({ opened }) => opened))].sort(),
+    opened: [...[...new Set(changes.flatMap(({ opened }) => opened))].sort(), ...ofDns],
     closed: [...new Set(changes.flatMap(({ closed }) => closed))].sort(),
     defaultDenies: compared.flatMap(({ line, comparison }) =>
       comparison.unclosed.map((direction) => `${direction} of ${line.name}`),
     ),
   }
+}
+
+/** A missing default deny is named as a whole. */
+function lacksDnsRule({ comparison: { missing, unclosed }, target }: ComparedNamespace): boolean {
+  const queries = missing.filter(({ permits }) => permits.some(({ facts }) => facts.by === 'platform'))
+  return !unclosed.includes('egress') && beyond(queries, writtenRulesOf(target)).length > 0
 }

@@ -12,7 +12,7 @@ import type { AccessLine } from '#policies/access/access-line'
 import { accessSides, allowedBy, deniesSet, isNamedByPerson, namespacesOfLine } from '#policies/access/access-line'
 import type { RuleAccess } from '#policies/access/access-of'
 import { printAccessEnds } from '#policies/access/access-text'
-import { containsEnd, isStrictlyWithin, within } from '#policies/access/beyond'
+import { containsEnd, containsPorts, isStrictlyWithin, within } from '#policies/access/beyond'
 import type { Pattern } from '#policies/patterns/pattern'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
@@ -39,11 +39,15 @@ import { rowsByPlace } from './unchecked-lines'
 import type { LineLeftOpen, RuleAdmits, TypedConnection } from './verdict'
 import { typedConnectionOf } from './verdict'
 
+/** True for a line that may admit a part of a denial. */
+type SparingTest = (permit: Permit) => boolean
+
 /** Returns what a denial forbids. With `*`, the claim about a directory has only the part of its namespaces. */
 export function forbiddenByDenial(
   files: CheckedFiles,
   denial: AccessLine,
   scope: 'directory' | 'cluster',
+  isSpared: SparingTest = sparingTestOf(files.workspace, denial),
 ): ForbiddenSet | undefined {
   const { workspace } = files
   const access = accessOfDenial(workspace, denial)
@@ -53,13 +57,14 @@ export function forbiddenByDenial(
   const all = (scope === 'cluster' || !hasPoliciesOfEnds(workspace, access) ? leaksInCluster : leaksOfDenial)(
     files,
     denial,
+    isSpared,
   )
   const leaks = all.filter((leak) => !isAccepted(workspace, denial, leak))
   return {
     connection,
     access: [access],
     places: [denial.place ?? []].flat(),
-    question: pattern && { pattern, exceptions: sparedPatternsOf(workspace, denial) },
+    question: pattern && { pattern, exceptions: sparedPatternsOf(workspace, denial, isSpared) },
     found: conflictsOfLeaks(workspace, leaks, access, { connection, denial: denial.place }),
     isAccepted: isAccepted(workspace, denial, { rules: [], isCertain: true }),
   }
@@ -138,7 +143,7 @@ function inheritedDenialsOf(workspace: Workspace): readonly AccessLine[] {
 }
 
 /** A denial of one connection has its ends under each of their names. The first is its own. */
-function accessOfDenial(workspace: Workspace, denial: AccessLine): Access | undefined {
+export function accessOfDenial(workspace: Workspace, denial: AccessLine): Access | undefined {
   // A denial of any client only declines a rule for all of them, and leaves the lines for single clients.
   if (!deniesSet(denial) && denial.clients.some(({ kind }) => kind === 'everyone')) return undefined
   const table = workloadsOfStore(storeOf(workspace))
@@ -154,21 +159,21 @@ function accessOfDenial(workspace: Workspace, denial: AccessLine): Access | unde
 }
 
 /** If no named end of a denial is closed, the policies of each namespace that `*` stands for decide. */
-function leaksOfDenial(files: CheckedFiles, denial: AccessLine): readonly Leak[] {
+function leaksOfDenial(files: CheckedFiles, denial: AccessLine, isSpared: SparingTest): readonly Leak[] {
   const access = accessOfDenial(files.workspace, denial)
-  const leaks = leaksOfPart(files, denial, access)
+  const leaks = leaksOfPart(files, access, isSpared)
   const parts = access && leaks.some(({ rules }) => rules.length === 0) ? partsByNamespace(files.workspace, access) : []
-  return parts.length === 0 ? leaks : parts.flatMap((part) => leaksOfPart(files, denial, part))
+  return parts.length === 0 ? leaks : parts.flatMap((part) => leaksOfPart(files, part, isSpared))
 }
 
 /** `*` also has the namespaces that the directory lacks, so only a named end closes all of it. */
-function leaksInCluster(files: CheckedFiles, denial: AccessLine): readonly Leak[] {
-  const leaks = leaksOfDenial(files, denial)
-  return leaks.length > 0 ? leaks : leaksOfPart(files, denial, accessOfDenial(files.workspace, denial))
+function leaksInCluster(files: CheckedFiles, denial: AccessLine, isSpared: SparingTest): readonly Leak[] {
+  const leaks = leaksOfDenial(files, denial, isSpared)
+  return leaks.length > 0 ? leaks : leaksOfPart(files, accessOfDenial(files.workspace, denial), isSpared)
 }
 
-function leaksOfPart(files: CheckedFiles, denial: AccessLine, part: Access | undefined): readonly Leak[] {
-  return part === undefined ? [] : findLeaks(files, part, (permit) => sparesInFiles(files.workspace, denial, permit))
+function leaksOfPart(files: CheckedFiles, part: Access | undefined, isSpared: SparingTest): readonly Leak[] {
+  return part === undefined ? [] : findLeaks(files, part, isSpared)
 }
 
 function partsByNamespace(workspace: Workspace, access: Access): readonly Access[] {
@@ -181,6 +186,10 @@ function partsByNamespace(workspace: Workspace, access: Access): readonly Access
 
 function spares(denial: AccessLine, permit: Permit): boolean {
   return deniesSet(denial) && isNamedByPerson(permit.facts) && isStrictlyWithin(permit, accessIn(denial))
+}
+
+function sparingTestOf(workspace: Workspace, denial: AccessLine): SparingTest {
+  return (permit) => sparesInFiles(workspace, denial, permit)
 }
 
 /** A stated line can have a further line for one of its workloads. Nobody has named that one, so the pods of the stated line count. */
@@ -212,8 +221,8 @@ function isAccepted(workspace: Workspace, denial: AccessLine, leak: Leak): boole
 
 function keysOfDenial(workspace: Workspace, denial: AccessLine): DeniedKeys {
   const row = rowsByPlace(workspace).get(denial.place ?? '')?.row
-  const keys = row === undefined || deniesSet(denial) ? [] : keysOfRow(contextOfStore(storeOf(workspace)), row)
-  return { homes: namespacesOfLine(denial), keys }
+  const keys = row === undefined ? [] : keysOfRow(contextOfStore(storeOf(workspace)), row)
+  return { homes: namespacesOfLine(denial), keys, isSet: deniesSet(denial) }
 }
 
 function handwrittenRulesOf({ rules }: Leak): readonly RuleAccess[] {
@@ -222,7 +231,9 @@ function handwrittenRulesOf({ rules }: Leak): readonly RuleAccess[] {
 
 /** Returns the handwritten rules that give a denial a conflict, and that the user has not accepted. */
 export function rulesAgainstDenial(files: CheckedFiles, denial: AccessLine): readonly RuleAccess[] {
-  const leaks = leaksOfDenial(files, denial).filter((leak) => !isAccepted(files.workspace, denial, leak))
+  const leaks = leaksOfDenial(files, denial, sparingTestOf(files.workspace, denial)).filter(
+    (leak) => !isAccepted(files.workspace, denial, leak),
+  )
   const rules = [...new Set(leaks.flatMap(handwrittenRulesOf))]
   const forbidden = rules.length === 0 ? undefined : forbiddenByDenial(files, denial, 'directory')
   return forbidden !== undefined && settleFound(files, forbidden).conflicts.length > 0 ? rules : []
@@ -240,11 +251,17 @@ function conflictsOfLeaks(
   if (leaks.length > 0 && rules.length === 0) return [openEndsOf(workspace, access, connection, isCertain)]
   const isOfLines = leaks.every((leak) => leak.rules.length > 0 && leak.rules.every(({ line }) => line !== undefined))
   const distinct = groupBy(rules, ({ rule, line }) => line ?? `${printRef(rule.policy)} ${rule.rulePath}`)
-  return [...distinct.values()].map(([{ rule, line, permit }]) => {
+  return [...distinct.values()].map((same) => {
+    const [{ rule, line, permit }] = same
+    const ports = distinctValues(same.flatMap((one) => one.rule.ports)).filter((port) =>
+      containsPorts(access.ports, [port]),
+    )
+    const isPart = ports.length > 0 && !containsPorts(ports, access.ports)
+    const part = isPart && { part: wordsOfAccess(workloadsOfStore(storeOf(workspace)), { ...access, ports }) }
     const [policy, place] = [printRef(rule.policy), placeOfRule(workspace, rule)]
     const admitted = wordsOfAdmitting(workspace, rule, permit)
     const conflict = { kind: 'rule-admits', connection, denial, admitted, policy, place, line, isCertain } as const
-    return { conflict, isCertain, isOfLines }
+    return { conflict: { ...conflict, ...part }, isCertain, isOfLines }
   })
 }
 
@@ -261,16 +278,14 @@ function statedLineOf(workspace: Workspace, { facts }: Permit): StatedPattern | 
   return facts.by === 'pattern' ? patternWithId(knownDecisions(workspace), facts.id) : undefined
 }
 
-function sparedPatternsOf(workspace: Workspace, denial: AccessLine): readonly Pattern[] {
+function sparedPatternsOf(workspace: Workspace, denial: AccessLine, isSpared: SparingTest): readonly Pattern[] {
   if (!deniesSet(denial)) return []
   const table = workloadsOfStore(storeOf(workspace))
   const ends = namespacesOfLine(denial)
   const permits = compiledNamespacesOf(workspace, (name) => ends.length === 0 || ends.includes(name)).flatMap(
     ({ lines }) => lines.permits,
   )
-  return permits
-    .filter((permit) => sparesInFiles(workspace, denial, permit))
-    .flatMap((permit) => patternOfConnection(wordsOfAccess(table, permit)) ?? [])
+  return permits.filter(isSpared).flatMap((permit) => patternOfConnection(wordsOfAccess(table, permit)) ?? [])
 }
 
 export function linesLeftOpenIn(

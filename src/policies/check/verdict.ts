@@ -22,6 +22,8 @@ export type FilesClaim = {
       readonly address?: string | undefined
       /** The files before the command. A line that it has deleted shows that its server and its port exist. */
       readonly former: Workspace
+      /** Set if the command has taken back the stated line for a set. A line for only some of its members is another decision. */
+      readonly isOfWideLine?: boolean
     }
 )
 
@@ -173,6 +175,8 @@ export type RuleAdmits = {
   readonly connection: TypedConnection
   /** The place of the `deny` line. */
   readonly denial?: string | undefined
+  /** Set if the rule has only some of the denied ports. */
+  readonly part?: TypedConnection
   /** All that the rule admits. */
   readonly admitted?: TypedConnection
   readonly policy: string
@@ -242,6 +246,10 @@ export type LineDoubt = { readonly settledBy?: readonly SettlingLine[] } & (
 export type LineNote =
   /** A typed denial leaves a narrower line open. */
   | ({ readonly kind: 'spared' } & LineLeftOpen)
+  /** The rules of a line leave out the addresses of this denial. */
+  | { readonly kind: 'subtracted'; readonly denial: TypedConnection }
+  /** A removal leaves the line at `place`, which has some of the same connections. */
+  | { readonly kind: 'part-stays'; readonly allowed: TypedConnection; readonly place: string }
   | WayFails
   | Unfinished
   | LabelsDiffer
@@ -270,6 +278,11 @@ export function hasDifferences({ opened, closed, defaultDenies, undefinedLines, 
 /** False for a conflict that no file of the directory causes. It is the status of a deployment, which goes on. */
 export function stopsDeployment(conflict: LineConflict): boolean {
   return !('isElsewhere' in conflict)
+}
+
+/** True if the files agree with each other, and the objects contradict what one of them stores. */
+export function isOfStoredFact({ kind }: LineConflict): boolean {
+  return kind === 'dns-differs' || kind === 'addresses-differ' || kind === 'labels-differ'
 }
 
 /** The result can have a glob, or a word that is not a namespace. */

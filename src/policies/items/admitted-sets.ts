@@ -9,6 +9,7 @@ import { printAccess } from '#policies/access/access-text'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
 import { mayOverlap, sharesPorts } from '#policies/access/overlap'
 import { selectsPod } from '#policies/assessment/assessed-access'
+import { admissionsOf } from '#policies/assessment/find-prohibition'
 import { searchDeniedSet } from '#policies/assessment/judge-denied-sets'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isHeld, viewOfPolicy } from '#policies/assessment/namespace-view'
@@ -71,9 +72,9 @@ function isSetAccepted({ acceptances }: Decisions, { id, aliases = [], accepts =
 
 /** The same for the applied `policies` of one namespace, and the copy of the decisions that its default deny carries. */
 export function isAcceptedAsApplied(view: Deciding, policies: readonly EditablePolicy[], found: AdmittedSet): boolean {
-  const title = titleOfDecision({ subject: found.denial })
-  const accepted = view.decisions.all.filter((one) => one.verb === 'accept' && titleOfDecision(one) === title)
-  return accepted.some(({ digest }) => digest === undefined || digest === digestOfRules(view, policies, found))
+  return admissionsOf(view, found.denial).some(
+    ({ digest }) => digest === undefined || digest === digestOfRules(view, policies, found),
+  )
 }
 
 type AdmittedSet = { readonly denial: Denial; readonly example: Example }

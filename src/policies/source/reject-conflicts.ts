@@ -68,7 +68,7 @@ function wordCause(
   isCommand: boolean,
   { commandOf }: Pick<LinesSetting, 'commandOf'>,
 ): string {
-  const title = shownTitleOf(conflict.connection.join(' → '))
+  const title = shownTitleOf((('part' in conflict && conflict.part) || conflict.connection).join(' → '))
   const adviseException = (excepted: string, guarantee: string): string =>
     `To make an exception, add this line beside that guarantee in ${decisionsFile}:\n  except ${excepted} | from="${guarantee}"`
   if (conflict.kind === 'guarantee') {

@@ -9,8 +9,9 @@ import { printAccessEnd } from '#policies/access/access-text'
 import { isOfLine } from '#policies/check/conflicts-of-write'
 import type { TypedConnection } from '#policies/check/verdict'
 import type { Pattern } from '#policies/patterns/pattern'
-import { printEnd } from '#policies/patterns/pattern'
+import { printEnd, printPattern } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
+import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { ownFilesOf, parseAccessOf, type StoredFile } from '#policies/store/decision-store'
 import { splitVerb } from '#policies/store/line-fields'
@@ -49,7 +50,8 @@ export function removeConnection(
   reason?: string,
 ): LinesOutcome {
   const pattern = resolveArguments(given, typed, setting)
-  const choice = { verb: 'none', pattern, reason } as const
+  const isOfWideLine = statesWideLine(given, pattern)
+  const choice = { verb: 'none', pattern, reason, isOfWideLine } as const
   const named = setLines(given, choice, setting)
   const { workspace } = named.edited
   // The lines that are left can have the same pods and ports in the form of an imported rule.
@@ -60,7 +62,8 @@ export function removeConnection(
   const finish = ({ report, edited }: LinesOutcome): LinesOutcome => {
     rejectGroupCut(given, edited.workspace, pattern, setting)
     const warnings = [...resolutionOf(typed, pattern), ...report.warnings]
-    return finishRemoval(given, edited.workspace, { ...report, warnings }, edits)
+    // The check has judged the lines that stay beside a wide one.
+    return finishRemoval(given, edited.workspace, { ...report, warnings }, isOfWideLine ? [] : edits)
   }
   if (edits.every(({ file }) => files.includes(file))) return finish(named)
   const compiled = compileEdits(compiledWorkspaceOf(workspace, setting), edits, setting, false)
@@ -152,6 +155,17 @@ export function removeWorkload(
     warnings: [...doubts, ...report.warnings],
   }
   return finishRemoval(given, workspace, changed, edits, lines)
+}
+
+/** True if the pattern selects pods by labels or by namespace, and the files state exactly that line. */
+function statesWideLine(workspace: Workspace, pattern: Pattern): boolean {
+  const text = printPattern(pattern)
+  return (
+    [pattern.client, pattern.server].some((end) => end.kind === 'labels') &&
+    knownDecisions(workspace).patterns.some(
+      (stated) => stated.verb === 'allow' && printPattern(stated.pattern) === text,
+    )
+  )
 }
 
 function rejectUnknownWorkload(input: PodsInput, end: WorkloadEnd): void {

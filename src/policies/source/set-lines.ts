@@ -34,7 +34,7 @@ import { withdrawLines } from './withdraw-lines'
 /** It throws a `QueryError` for a mistake, and for a connection that a guarantee may forbid. */
 export function setLines(given: Workspace, typed: LinesChoice, whole: LinesSetting): LinesOutcome {
   const completed = completePlatforms(given, whole)
-  const { verb } = typed
+  const { verb, isOfWideLine = false } = typed
   const pattern = verb === 'none' ? typed.pattern : resolveArguments(completed, typed.pattern, whole)
   const setting = settingOfPattern(whole, pattern)
   const choice = { ...typed, pattern }
@@ -59,7 +59,7 @@ export function setLines(given: Workspace, typed: LinesChoice, whole: LinesSetti
   const fresh = new Set(isKnown || setting.isReviewed ? [] : [mark])
   const claim = isLifted
     ? ({ kind: 'directory', namespaces: [] } as const)
-    : ({ kind, pattern, address, former: converted, fresh } as const)
+    : ({ kind, pattern, address, former: converted, fresh, isOfWideLine } as const)
   const verdict = verdictOf(setting, verb === 'none' ? withDroppedWorkloads(written, converted) : written, claim)
   const workspace = withUncheckedLines(written, verdict.unchecked, (own) => own === mark)
   const warnings = [

@@ -40,6 +40,8 @@ export function filesOfNamespaces(workspace: Workspace, namespaces: readonly str
 
 /** With `none`, the pattern's lines and its denials go, and its connections become questions again. */
 export type LinesChoice = {
+  /** Set if a removal takes back the stated line for a set of pods. */
+  readonly isOfWideLine?: boolean
   readonly verb: 'allow' | 'deny' | 'none'
   readonly pattern: Pattern
   readonly reason?: string | undefined

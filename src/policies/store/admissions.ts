@@ -8,8 +8,12 @@ export function idOfAdmission(denial: { readonly id: string }): string {
   return itemId('open', '', `admitted ${denial.id}`)
 }
 
-/** `homes` are the namespaces of its ends. `keys` are those from which the ids of its connections can be made, and a set has none. */
-export type DeniedKeys = { readonly homes: readonly string[]; readonly keys: readonly string[] }
+/** `homes` are the namespaces of its ends. `keys` are those from which the ids of its connections can be made. */
+export type DeniedKeys = {
+  readonly homes: readonly string[]
+  readonly keys: readonly string[]
+  readonly isSet: boolean
+}
 
 /**
  * Other acceptances can have the title of a denial, and say nothing about it.
@@ -29,8 +33,10 @@ export function acceptancesOfDenial(
   )
 }
 
-/** Returns undefined for a set, and for a line that stores its own id. Only the flows show the ids of those. */
-function idsOfAdmittedConnection(denialId: string, { homes, keys }: DeniedKeys): readonly string[] | undefined {
+/** Returns undefined for one connection whose line stores its own id, which only the flows explain. */
+function idsOfAdmittedConnection(denialId: string, { homes, keys, isSet }: DeniedKeys): readonly string[] | undefined {
+  // Releases up to 0.12.0 accepted a set under the id of its recorded connection.
+  if (isSet) return keys.flatMap((key) => homes.map((home) => itemId('open', home, key)))
   const key = keys.find((own) => homes.some((home) => itemId('denied', home, own) === denialId))
   return key === undefined ? undefined : homes.map((home) => itemId('open', home, key))
 }

@@ -142,10 +142,10 @@ function wordDirectCall({ connection, example, policies = [] }: StillWorks): str
 
 /** `policy remove` stores no denial. */
 export function wordAdmittingRule(
-  { connection, policy, place, line, isCertain }: RuleAdmits,
+  { connection, part = connection, policy, place, line, isCertain }: RuleAdmits,
   isDenied: boolean,
 ): string {
-  const admits = `${isCertain ? 'admits' : 'may admit'} ${wordTitle(connection)}`
+  const admits = `${isCertain ? 'admits' : 'may admit'} ${wordTitle(part)}`
   return line === undefined
     ? `${policy} ${admits}${isDenied ? ', which a line denies' : ''}. Narrow its rule at ${place}.`
     : `The line at ${line} ${admits}. Delete it, or replace it with narrower lines.`

@@ -58,6 +58,8 @@ export type LinesLayout = Pick<LinesSetting, 'commandOf'> & {
 
 const warningLabels: Partial<Record<LineWarning['kind'], string>> = {
   'inside-denial': 'Note',
+  subtracted: 'Note',
+  'part-stays': 'Note',
   'policies-deleted': 'Note',
   resolved: 'Resolved',
   unchecked: 'Unchecked',
@@ -124,6 +126,7 @@ function verdictOf(report: LinesReport, { action, paths }: LinesLayout): Block {
     const meant = warnings.find((warning) => warning.kind === 'resolved')?.meant
     const title = meant === undefined ? action.connection.join(' → ') : withPlainArrows(meant)
     const already = paths.length === 0 ? ' already' : ''
+    const apart = warnings.some(({ kind }) => kind === 'subtracted') ? ', apart from the denied addresses' : ''
     if (status === 'ready' && warnings.some(({ kind }) => kind === 'end-absent'))
       return block('STORED', `The ${action.kind === 'allow' ? 'line' : 'denial'} for ${title} matches no known pod.`)
     if (report.isRefused)
@@ -134,7 +137,7 @@ function verdictOf(report: LinesReport, { action, paths }: LinesLayout): Block {
     const blocks =
       action.kind === 'allow'
         ? {
-            ready: block('ALLOWED', `The files allow ${title}${already}.`),
+            ready: block('ALLOWED', `The files allow ${title}${already}${apart}.`),
             'not-ready': block('NOT READY', `The line is stored, but ${title} still fails.`),
             unknown: block('UNKNOWN', `The line is stored, but ${title} may still fail.`),
           }
@@ -240,6 +243,10 @@ function wordWarning(
       ]
     case 'spared':
       return [wordSpared(warning)]
+    case 'subtracted':
+      return [`The denial of ${warning.denial.join(' → ')} stays, so the rule leaves out its addresses.`]
+    case 'part-stays':
+      return [`The line at ${warning.place} stays, and allows ${warning.allowed.join(' → ')}.`]
     case 'other-lines':
       return [
         `Other lines of ${warning.namespace} disagree with its policies. To see them, run: ${compileCommand} --check`,

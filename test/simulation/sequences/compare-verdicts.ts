@@ -31,7 +31,8 @@ export async function compareVerdicts(
     'policy print passes a contradiction': !isRefused && contradicted.length > 0,
     'policy compile --check fails READY files': review.status === 0 && checked.status !== 0 && !isOnlyCopy,
     'policy print refuses what policy compile --check passes': isRefused && checked.status === 0,
-    'policy apply disagrees with policy print': isRefused !== applied.error.includes('contradict each other'),
+    'policy apply disagrees with policy print':
+      isRefused !== /contradict each other|do not fit the cluster/.test(applied.error),
     'policy print refuses files in which the review finds no fault': isRefused && !hasFault(review),
     'policy print passes a conflict of the review': !isRefused && hasCode(review, ['files-conflict']),
     '--base passes a change after which policy print refuses the files': change?.status === 0,

@@ -157,7 +157,9 @@ async function compareDeployments({ policies, run }: Directory, status: number):
     const { code, out, err } = await run('policy', ...words, policies)
     // The status of a dry run is also 1 for the writes that it has not made.
     const namesFault =
-      words[0] === 'print' ? code !== 0 : /contradict each other|^(?:Conflict|Unknown) /m.test(out + err)
+      words[0] === 'print'
+        ? code !== 0
+        : /contradict each other|do not fit the cluster|^(?:Conflict|Unknown) /m.test(out + err)
     if (namesFault !== (status !== 0)) return `${words[0]} disagrees\n${err}`
   }
   return undefined
