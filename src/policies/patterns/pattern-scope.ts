@@ -1,6 +1,7 @@
 /** What a pattern includes: which workloads, pods and addresses, and which other patterns. */
 
 import { isGlob, matchesGlob } from '#base/glob'
+import { addToGroup } from '#base/group-by'
 import { parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { containsIp, containsPrefix } from '#base/prefix'
@@ -24,10 +25,24 @@ export function ownersOfEnd(inventory: PodInventory, end: PodsEnd): readonly Pod
 
 const knownOwners = memoize((inventory: PodInventory) =>
   memoize((end: PodsEnd): readonly PodOwner[] => {
-    const near = isGlob(end.namespace) ? [...inventory.byKey.values()] : (inventory.byLabel.get(end.namespace) ?? [])
-    return near.filter((owner) => !owner.isHostNetwork && namesOwner(end, owner))
+    return ownersNear(inventory, end).filter((owner) => !owner.isHostNetwork && namesOwner(end, owner))
   }),
 )
+
+function ownersNear(inventory: PodInventory, end: PodsEnd): readonly PodOwner[] {
+  if (isGlob(end.namespace)) return [...inventory.byKey.values()]
+  const owners = inventory.byLabel.get(end.namespace) ?? []
+  return end.kind === 'labels' ? owners : (ownersByName(owners).get(end.name) ?? [])
+}
+
+/** Each line of an access file asks for the workloads of its two names. */
+const ownersByName = memoize((owners: readonly PodOwner[]): ReadonlyMap<string | undefined, readonly PodOwner[]> => {
+  const byName = new Map<string | undefined, PodOwner[]>()
+  for (const owner of owners)
+    for (const name of new Set([owner.name, owner.childName, owner.mergedName, ...owner.members.keys()]))
+      addToGroup(byName, name, owner)
+  return byName
+})
 
 export function namesOwner(end: PodsEnd, owner: PodOwner): boolean {
   if (!matchesGlob(end.namespace, owner.namespace)) return false

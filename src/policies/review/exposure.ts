@@ -7,7 +7,7 @@ import { allowedPortsBetween } from '#network/policy/evaluate/decide-connection'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { createConnectionCache } from '#network/policy/matrix/class-connections'
 import type { WorkloadEndpoint } from '#network/policy/matrix/matrix'
-import { workloadPairRows } from '#network/policy/matrix/workload-pair-rows'
+import { type ReachedSet, reachedSets } from '#network/policy/matrix/workload-pair-rows'
 import { addressClasses, publicSamples } from '#policies/items/wide-rules'
 import { type PodGroup, statedGroupOf } from '#policies/record/pod-groups'
 import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
@@ -33,9 +33,9 @@ export function measureExposure(
   namespaces?: ReadonlySet<string>,
   removed?: ReadonlySet<string>,
 ): Exposure {
-  const { workloads, rowsOf, internetClients } = evaluateWorkloads(policies, namespaces, removed)
+  const { workloads, setsOf, internetClients } = evaluateWorkloads(policies, namespaces, removed)
   return {
-    pairs: workloads.reduce((sum, source) => sum + rowsOf(source).length, 0),
+    pairs: workloads.flatMap(setsOf).reduce((sum, { size }) => sum + size, 0),
     internetClients: internetClients.length,
   }
 }
@@ -51,22 +51,24 @@ export type NamespaceExposure = Pick<Exposure, 'internetClients'> & {
 }
 
 export function measureNamespaces(policies: Policies): ReadonlyMap<string, NamespaceExposure> {
-  const { workloads, rowsOf, internetClients } = evaluateWorkloads(policies, undefined)
+  const { workloads, setsOf, internetClients } = evaluateWorkloads(policies, undefined)
   const counts = new Map(workloads.map(({ namespace }) => [namespace, { callers: 0, internetClients: 0 }]))
   const count = (namespace: string | undefined, field: keyof NamespaceExposure): void => {
     const own = counts.get(namespace ?? '')
     if (own !== undefined) own[field]++
   }
-  for (const source of workloads)
-    for (const namespace of new Set(rowsOf(source).map(({ dst }) => (dst.kind === 'workload' ? dst.namespace : ''))))
+  for (const source of workloads) {
+    const reached = setsOf(source).flatMap(({ list }) => list())
+    for (const namespace of new Set(reached.map((server) => server.namespace)))
       if (namespace !== source.namespace) count(namespace, 'callers')
+  }
   for (const { namespace } of internetClients) count(namespace, 'internetClients')
   return counts
 }
 
 type Evaluated = {
   readonly workloads: readonly WorkloadEndpoint[]
-  readonly rowsOf: ReturnType<typeof workloadPairRows>
+  readonly setsOf: (source: WorkloadEndpoint) => readonly ReachedSet[]
   readonly internetClients: readonly PodOwner[]
 }
 
@@ -88,7 +90,7 @@ function evaluateWorkloads(
       members: [withAddress(endpointOf(owner).endpoint, addressOf(owner))],
     }),
   )
-  const rowsOf = workloadPairRows(createConnectionCache(policyIndex), workloads, new Set(workloads.filter(isInScope)))
+  const setsOf = reachedSets(createConnectionCache(policyIndex), workloads, new Set(workloads.filter(isInScope)))
   const families = [publicSamples.ipv4, publicSamples.ipv6].map((samples) => addressClasses(policyIndex, samples))
   const reachesInternet = (owner: PodOwner): boolean =>
     families.some((samples) => {
@@ -96,7 +98,7 @@ function evaluateWorkloads(
       const reached = samples.filter((sample) => allowedPortsBetween(policyIndex, id, sample.id).allowed.size > 0)
       return reached.length * 2 >= samples.length
     })
-  return { workloads, rowsOf, internetClients: owners.filter((owner) => isInScope(owner) && reachesInternet(owner)) }
+  return { workloads, setsOf, internetClients: owners.filter((owner) => isInScope(owner) && reachesInternet(owner)) }
 }
 
 /**

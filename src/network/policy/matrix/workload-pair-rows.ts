@@ -2,7 +2,7 @@
 import { familiesOf, isOnHost } from '#network/policy/evaluate/endpoint-facts'
 import type { ViewedPod } from '#network/policy/evaluate/peer-groups'
 import { classOf, type PolicyIndex } from '#network/policy/evaluate/prepare-policies'
-import { type PairSearch, searchPairs } from '#network/policy/evaluate/search-pairs'
+import { type PairSearch, type ServerSet, searchPairs } from '#network/policy/evaluate/search-pairs'
 import type { ClassConnectionCache } from './class-connections'
 import type { MatrixRow, WorkloadEndpoint } from './matrix'
 
@@ -18,19 +18,34 @@ export function workloadPairRows(
   workloads: readonly WorkloadEndpoint[],
   involved: ReadonlySet<WorkloadEndpoint>,
 ): (source: WorkloadEndpoint) => readonly MatrixRow[] {
-  const { policyIndex } = classConnections
   const places = new Map(workloads.map((workload, place) => [workload, place]))
+  const setsOf = reachedSets(classConnections, workloads, involved)
+  return (src) =>
+    setsOf(src)
+      .flatMap(({ list, conn }) => list().map((dst) => ({ src, dst, conn })))
+      .sort((a, b) => (places.get(a.dst) ?? 0) - (places.get(b.dst) ?? 0))
+}
+
+/** Workloads that one source reaches on the same ports. */
+export type ReachedSet = ServerSet<WorkloadEndpoint> & Pick<MatrixRow, 'conn'>
+
+/** The same as sets, for a caller that only counts. An open cluster has a row for every pair, and few sets. */
+export function reachedSets(
+  classConnections: ClassConnectionCache,
+  workloads: readonly WorkloadEndpoint[],
+  involved: ReadonlySet<WorkloadEndpoint>,
+): (source: WorkloadEndpoint) => readonly ReachedSet[] {
+  const { policyIndex } = classConnections
   const search = searchWorkloads(policyIndex, workloads)
   const [toAll, toInvolved] = [search.toward(workloads), search.toward([...involved])]
   let sources = 0
   return (src) => {
     if (++sources % maxCachedSources === 0)
       for (const cache of Object.values(policyIndex.memory.tables)) cache.length = 0
-    const targets = (involved.has(src) ? toAll : toInvolved)(src).flatMap(({ example, list }) => {
-      const conn = example === src ? '' : connection(classConnections, src, example)
-      return conn === '' ? [] : list().map((dst) => ({ src, dst, conn }))
+    return (involved.has(src) ? toAll : toInvolved)(src).flatMap((set) => {
+      const conn = set.example === src ? '' : connection(classConnections, src, set.example)
+      return conn === '' ? [] : { ...set, conn }
     })
-    return targets.sort((a, b) => (places.get(a.dst) ?? 0) - (places.get(b.dst) ?? 0))
   }
 }
 
