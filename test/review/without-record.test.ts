@@ -56,6 +56,33 @@ describe('a repository', () => {
     expect(items.map((item) => item.code).filter((own) => own.startsWith('connection-'))).toEqual([code])
   })
 
+  test.each([
+    ['81.2.69.0/24', 443, 'connection-unknown'],
+    ['10.20.1.15/32', 443, 'connection-unknown'],
+    ['81.2.69.0/24', 8443, 'connection-denied'],
+  ])('a declared call to a name beside a handwritten rule for %s on %i gives %s', async (cidr, port, code) => {
+    const withName = (text: string): string => text.replace('http://db:8080', 'https://pay.partner.io')
+    const { write, run, review } = repository('', '', withName)
+    const spec = { podSelector: {}, egress: [{ to: [{ ipBlock: { cidr } }], ports: [{ port }] }] }
+    const policy = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', spec }
+    write('head/network/partner.yaml', JSON.stringify({ ...policy, metadata: { name: 'partner', namespace: 'shop' } }))
+    write('head/network/portolan-access.txt', 'format 3\nnamespace shop\n')
+    await run('policy', 'compile', './head')
+    const { items } = JSON.parse((await review('-n', 'shop', '-o', 'json')).out)
+    const ofName = items.filter(({ title }) => title.includes('pay.partner.io'))
+    expect(ofName.map((item) => item.code)).toEqual([code])
+  })
+
+  test("a declared call to a name works under the review's line for the range of that name", async () => {
+    const withName = (text: string): string => text.replace('http://db:8080', 'https://orders.example.com')
+    const { write, run, review } = repository('', '', withName)
+    const line = 'allow shop/api -> 10.20.0.0/16:443 | by=id for=orders.example.com'
+    write('head/network/portolan-access.txt', `format 3\nnamespace shop\n${line}\n`)
+    await run('policy', 'compile', './head')
+    const { items } = JSON.parse((await review('-n', 'shop', '-o', 'json')).out)
+    expect(items.filter(({ code }) => code.startsWith('connection-'))).toEqual([])
+  })
+
   test('a guarantee is judged without an assumed default deny, and is stored', async () => {
     const { review } = repository(closed)
     expect(await review('--never', 'shop/web -> shop/db')).toMatchObject(ending(3, 'holds'))

@@ -61,18 +61,25 @@ async function removeLinesAdmitting(session: Session, wait: Wait): Promise<void>
   const [, line, command] =
     /because (the line at \S+) admits .*\n.*\n +(portolan policy remove .*)/.exec(refusal ?? '') ?? []
   if (command === undefined) return
+  // The removal of an earlier line also deletes a wait inside that line, and the wait then has no item.
+  if (session.review.waiting.some(({ id }) => id === wait.id))
+    await checkItemOfWait(session, wait, refusal, [line, command])
+  const before = JSON.stringify(session.files())
+  await session.run(...command.replaceAll("'", '').split(' ').slice(1), './policies')
+  if (JSON.stringify(session.files()) === before) throw new Violation('command-removes-no-line', refusal)
+  await session.refresh()
+  await removeLinesAdmitting(session, wait)
+}
+
+async function checkItemOfWait(session: Session, wait: Wait, refusal: string, texts: readonly string[]): Promise<void> {
   const { out } = await session.run(
     ...['policy', 'review', './policies', '-A', '--start', 'all', ...session.inputs],
     ...['--owner', wait.owner.split(', ')[0]],
   )
   const item = out.split('\n\n').find((block) => block.includes(`--allow ${wait.id}`)) ?? ''
   if (/--deny /.test(item)) throw new Violation('listed-choice-refused', refusal)
-  if (![line, command].every((text) => item.replaceAll(/\s+/g, ' ').includes(text)))
+  if (!texts.every((text) => item.replaceAll(/\s+/g, ' ').includes(text)))
     throw new Violation('wait-names-no-line', `${refusal}\n${item}`)
-  const before = JSON.stringify(session.files())
-  await session.run(...command.replaceAll("'", '').split(' ').slice(1), './policies')
-  if (JSON.stringify(session.files()) === before) throw new Violation('command-removes-no-line', refusal)
-  await removeLinesAdmitting(session, wait)
 }
 
 /** In the changed input, `--allow usual` must reopen no denial, and blocking a wait must close the same calls. */

@@ -30,6 +30,7 @@ import { editedSince } from '#policies/reconcile/edited-since'
 import type { FlowQuery } from '#policies/record/flow-query'
 import type { Choices } from '#policies/review/decide/choose-items'
 import { namespacesInChoices } from '#policies/review/decide/choose-patterns'
+import { withRemovedAsLines } from '#policies/review/decide/deny-removed'
 import { rememberRemovals } from '#policies/review/decide/remember-removals'
 import { withAskedAllowed } from '#policies/review/decide/update-waits'
 import { blockedOf } from '#policies/standing/blocked'
@@ -182,8 +183,9 @@ function reviewOne(evidence: Evidence, setting: ClusterSetting, namespace: strin
 }
 
 /** Runs the stages from the given files to the checked ones. The decisions and the check see only the present format. */
-function decideFiles(given: ClusterAssessment, started: ReadonlySet<string>, setting: ClusterSetting): Outcome {
-  const upgraded = upgradeFiles(given, setting.assess)
+function decideFiles(given: ClusterAssessment, started: ReadonlySet<string>, chosen: ClusterSetting): Outcome {
+  const upgraded = upgradeFiles(given, chosen.assess)
+  const setting = withRemovedAsLines(upgraded, chosen)
   try {
     rejectBrokenInput(upgraded.workspace, setting)
     const typed = withSetLines(upgraded, setting)

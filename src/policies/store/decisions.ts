@@ -103,6 +103,8 @@ export type Decisions = {
   readonly asked: ReadonlySet<string>
   /** The ids and the titles of the connections that a person has removed. No choice in bulk takes them again. */
   readonly removed: ReadonlySet<string>
+  /** The title of each of those, by its id. */
+  readonly removedTitles: ReadonlyMap<string, string>
   readonly patterns: readonly StatedPattern[]
   readonly waits: readonly Wait[]
   /** The widest comes first. */
@@ -127,6 +129,7 @@ export function indexDecisions(
     all,
     asked: new Set(asked),
     removed: new Set(),
+    removedTitles: new Map(),
     waits,
     groups: [...new Map(groups.map((group) => [group.id, group])).values()].sort(
       (a, b) =>

@@ -93,5 +93,6 @@ export function decisionsOfFiles(files: readonly StoredFile[]): Decisions {
 function joinDecisions(files: readonly DecisionsFile[]): Decisions {
   const { decisions, asked, removals, patterns, waits, groups } = joinDecisionsFiles(files)
   const removed = new Set(removals.flatMap(({ id, title }) => [id, title]))
-  return { ...indexDecisions(decisions, asked, patterns, waits, groups), removed }
+  const removedTitles = new Map(removals.map(({ id, title }) => [id, title]))
+  return { ...indexDecisions(decisions, asked, patterns, waits, groups), removed, removedTitles }
 }

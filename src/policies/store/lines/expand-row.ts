@@ -83,7 +83,7 @@ function endsOfSide(context: LineContext, row: Row, side: LineSide, hasId: boole
   const isOutside = ends.every(({ kind }) => kind !== 'pods')
   const named = all.filter((one) => one.workload !== undefined || one.ends[0]?.kind === 'name')
   const isName = isOutside && named.length === 1 && ends.filter((end) => !isOneAddress(end)).length === 1
-  const label = isOutside && row.verb === 'allow' && !hasId ? row.fields.get('for') : undefined
+  const label = isOutside && row.verb !== 'deny' && !hasId ? row.fields.get('for') : undefined
   const [first] = [...named, ...all]
   if (first === undefined || !(hasId || isName || (label !== undefined && label !== 'none'))) return all
   if (label === undefined || label === 'none') return [{ ...first, ends }]
