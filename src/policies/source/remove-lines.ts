@@ -10,10 +10,12 @@ import { isOfLine } from '#policies/check/conflicts-of-write'
 import type { TypedConnection } from '#policies/check/verdict'
 import type { Pattern } from '#policies/patterns/pattern'
 import { printEnd, printPattern } from '#policies/patterns/pattern'
+import { editDecisions } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
-import { compiledNamespacesOf } from '#policies/reconcile/target-of-files'
+import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { ownFilesOf, parseAccessOf, type StoredFile } from '#policies/store/decision-store'
+import { printRemoval } from '#policies/store/decisions-text'
 import { splitVerb } from '#policies/store/line-fields'
 import type { EndWord } from '#policies/store/lines/end-word'
 import type { Row } from '#policies/store/lines/row'
@@ -118,7 +120,7 @@ export function removeRowSet(given: Workspace, typed: Row, setting: LinesSetting
     conflicts.length > 0 ? 'not-ready' : report.status === 'ready' ? (verdict?.status ?? 'ready') : report.status
   return finishRemoval(
     given,
-    workspace,
+    withCoveredRemovals(before, workspace, setting.today),
     { ...report, ...changed, status, conflicts, warnings, opened: [], closed: [] },
     edits,
   )
@@ -155,6 +157,19 @@ export function removeWorkload(
     warnings: [...doubts, ...report.warnings],
   }
   return finishRemoval(given, workspace, changed, edits, lines)
+}
+
+/** The compiler stores an `ask` line for each rule that it deletes. A line inside a wider one had no rule of its own. */
+function withCoveredRemovals(before: Workspace, after: Workspace, today: string): Workspace {
+  const lines = compiledNamespacesOf(before).flatMap(({ line: { name: namespace }, lines: { permits } }) => {
+    const left = new Set(compiledNamespaceOf(after, namespace)?.lines.permits.map(({ facts }) => facts.id))
+    return permits
+      .map(({ facts }) => facts)
+      .filter(({ id, by }) => ['id', 'bulk', 'answer'].includes(by) && !left.has(id))
+      .flatMap(({ id, title }) => (title === undefined ? [] : { id, title }))
+      .map((removal) => ({ namespace, line: printRemoval(removal, today, undefined) }))
+  })
+  return editDecisions(after, distinctValues(lines))
 }
 
 /** True if the pattern selects pods by labels or by namespace, and the files state exactly that line. */
