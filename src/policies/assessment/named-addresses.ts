@@ -6,7 +6,6 @@ import { hasPort } from '#base/port-range'
 import { containsIp, type Prefix, printPrefix } from '#base/prefix'
 import { connectionsBetween } from '#network/policy/matrix/class-connections'
 import { findExternalRanges } from '#network/policy/matrix/external-ranges'
-import type { AccessLine } from '#policies/access/access-line'
 import type { Deciding } from '#policies/decisions/stored-ends'
 import { isRecorded, type Need, needTitle } from '#policies/needs/need'
 import { includesEndpoint } from '#policies/patterns/pattern-scope'
@@ -22,9 +21,11 @@ export function withNamedAddresses(deciding: Deciding & Judging, need: Need, ver
     verdict.kind === 'denied' && verdict.obstacles.every(({ isByRule, lookups }) => !isByRule && lookups === undefined)
   if (need.target.kind !== 'name' || !isOnlyMissingRule || isRecorded(need)) return verdict
   if (titlesWithAddresses(deciding.decisions).has(needTitle(need))) return allowed
-  const range = findTypedRange(deciding, need)
-  const address = range === undefined ? findAllowedAddress(deciding, need) : undefined
-  const cause = range ? `a line allows ${printPrefix(range)}` : address && `a rule allows ${printIp(address)}`
+  const reached = allowedAddressesOf(deciding, need).map((ip) => ({ ip, servers: serversAt(deciding.decisions, ip) }))
+  // An accepted line has the addresses of the name, and a handwritten rule admits them.
+  if (reached.some(({ servers }) => servers.includes(need.target.title))) return allowed
+  const [range, free] = [findTypedRange(deciding, need), reached.find(({ servers }) => servers.length === 0)]
+  const cause = range ? `a line allows ${printPrefix(range)}` : free && `a rule allows ${printIp(free.ip)}`
   if (cause === undefined) return verdict
   const why = `${cause}, and the input does not show whether ${need.target.title} has its addresses there`
   return { ...verdict, kind: 'unknown', why }
@@ -41,10 +42,10 @@ function findTypedRange({ decisions, inventory }: Deciding, { uses, protocol, po
   })[0]
 }
 
-/** Returns an address that the policies let the client reach on that port, unless a line has it for another server. */
-function findAllowedAddress({ policyIndex, usesOf, decisions }: Deciding & Judging, need: Need): Ip | undefined {
+/** Returns an address of each range that the policies let the client reach on that port. */
+function allowedAddressesOf({ policyIndex, usesOf }: Judging, need: Need): readonly Ip[] {
   const [client] = usesOf(need).map(({ pair }) => pair.source)
-  if (client === undefined) return undefined
+  if (client === undefined) return []
   const isAllowed = (ip: Ip): boolean =>
     [...connectionsBetween(policyIndex, client.endpoint, { kind: 'address', ip }).allowed].some(
       ([protocol, ranges]) => protocol === need.protocol && ranges.some((range) => hasPort(range, need.port)),
@@ -52,20 +53,23 @@ function findAllowedAddress({ policyIndex, usesOf, decisions }: Deciding & Judgi
   return (['ipv4', 'ipv6'] as const)
     .flatMap((family) => externalRangesOf(policyIndex).seenBy(client.of, family))
     .map(({ example }) => example)
-    .find((ip) => isAllowed(ip) && !rangesOfKnownServers(decisions).some((range) => containsIp(range, ip)))
+    .filter(isAllowed)
 }
 
 const externalRangesOf = memoize(findExternalRanges)
 
-function hasKnownServer(line: AccessLine): boolean {
-  const kind = line.title && parseTitledEnd(titleOfSide(line, 'server'))?.kind
-  return kind === 'name' || kind === 'api-server' || kind === 'nodes'
+/** Returns the names, or the titles of the API server and the nodes, for which a line has this address. */
+function serversAt(decisions: Decisions, ip: Ip): readonly string[] {
+  return rangesOfServers(decisions).flatMap(({ server, cidr }) => (containsIp(cidr, ip) ? server : []))
 }
 
-const rangesOfKnownServers = memoize(({ access }: Decisions): readonly Prefix[] =>
-  access.lines
-    .filter((line) => line.verb !== 'deny' && hasKnownServer(line))
-    .flatMap(({ servers }) => servers.flatMap((end) => (end.kind === 'range' ? end.cidr : []))),
+const rangesOfServers = memoize(({ access }: Decisions) =>
+  access.lines.flatMap((line) => {
+    const server = titleOfSide(line, 'server')
+    const kind = line.verb === 'deny' || server === '' ? undefined : parseTitledEnd(server)?.kind
+    if (kind !== 'name' && kind !== 'api-server' && kind !== 'nodes') return []
+    return line.servers.flatMap((end) => (end.kind === 'range' ? { server, cidr: end.cidr } : []))
+  }),
 )
 
 const titlesWithAddresses = memoize(
