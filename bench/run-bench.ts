@@ -50,7 +50,7 @@ import { bigCluster, type Size } from './big-cluster'
 import { benchCapture } from './capture/bench-capture'
 import { benchConntrack } from './capture/bench-conntrack'
 import { benchCommands } from './commands/bench-commands'
-import { benchGrowthOfCommands, benchPairs, hubShape } from './commands/bench-hubs'
+import { benchGrowthOfCommands, benchGrowthOfFirstPage, benchPairs, hubShape } from './commands/bench-hubs'
 import { benchHubbleStream } from './hubble/bench-stream'
 import { printRows, skippedRow } from './print-rows'
 import { benchEmbeddedBaseline } from './scale/bench-embedded-baseline'
@@ -282,13 +282,14 @@ const benches = {
   apply: () => benchApply(isQuick ? 200 : 2000, Math.min(rounds, 3)),
   lines: async () => benchLines(isQuick ? 200 : 2000, Math.min(rounds, 3), directory),
   commands: async () => commandShapes.flatMap((shape) => [...benchCommands(shape, directory)]),
-  hubs: async () => [
-    ...['helm', 'cilium'].flatMap((style) => [...benchPairs(hubShape(style, isQuick ? 50 : 2000), directory)]),
-    ...benchGrowthOfCommands(
-      (isQuick ? [20, 50] : [200, 2000]).map((workloads) => hubShape('helm', workloads)),
-      directory,
-    ),
-  ],
+  hubs: async () => {
+    const sizes = (isQuick ? [20, 50] : [200, 2000]).map((workloads) => hubShape('helm', workloads))
+    return [
+      ...['helm', 'cilium'].flatMap((style) => [...benchPairs(hubShape(style, isQuick ? 50 : 2000), directory)]),
+      ...benchGrowthOfCommands(sizes, directory),
+      await benchGrowthOfFirstPage(sizes, directory),
+    ]
+  },
   patterns: async () => benchPatterns(isQuick ? 200 : 2000, Math.min(rounds, 3), directory),
   daily: () => benchDailyJob(isQuick ? [1] : [1, 2, 3], isQuick ? 7 : 30, say),
   months: () => benchMonths(isQuick ? [1] : [1, 2, 3], 30, say),

@@ -1,9 +1,11 @@
 /** Measures the commands that compare pairs of workloads, and the growth of every command, on a company with hubs. */
 import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { chromiumPath, launchChromium } from '../../test/browser/chromium'
 import { type Row, skippedRow } from '../print-rows'
 import { type ClusterShape, metricsPort, workloadAt } from './cluster-shape'
 import { commandsFor, type MeasuredCommand } from './command-table'
+import { measureFirstPage } from './first-page'
 import { prepareInput } from './prepare-input'
 import { measure, programOf, run, type Usage } from './run-measured'
 
@@ -67,6 +69,21 @@ export function* benchGrowthOfCommands(
         one.title,
         inputs.map((input) => measure('.', input, one)),
       )
+}
+
+/** The same for the first page of the review in the browser. */
+export async function benchGrowthOfFirstPage([small, large]: readonly ClusterShape[], directory: string): Promise<Row> {
+  if (process.platform !== 'linux' || chromiumPath === undefined)
+    return skippedRow('the first page of policy review --web', 'it needs Linux and Chromium')
+  const browser = await launchChromium()
+  try {
+    const few = await measureFirstPage(browser, prepareHubs(directory, small))
+    const many = await measureFirstPage(browser, prepareHubs(directory, large))
+    const title = `the first page of policy review --web, ${large.workloads} workloads against ${small.workloads}`
+    return rowOf(title, many, few, 12)
+  } finally {
+    await browser.close()
+  }
 }
 
 function rowOf(title: string, own: Usage, other: Usage, target: number): Row {
