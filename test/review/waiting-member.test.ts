@@ -44,3 +44,18 @@ test("the review of the client's namespace keeps the rule of one member, althoug
   const input = ['--flows', './flows.jsonl', '--from', './objects.json']
   expect(await shop.run('policy', 'review', './policies', '-n', 'data', ...input)).toMatchObject({ code: 0 })
 })
+
+test('a wait inside a later guarantee lists no answer that allows it', async () => {
+  const shop = await reviewed({
+    namespaces: { 'kube-system': {}, shop: {} },
+    workloads: [web, db],
+    calls: [call('shop/db', 'shop/web', 8080), { ...call('shop/web', 'shop/db', 5432), days: [7] }],
+  })
+  const { args } = choiceOf(shop, 'shop/web → shop/db:5432', 'ask')
+  await shop.decide(...args, '--allow', 'usual')
+  await shop.decide('--never', 'shop/web -> shop/db')
+  const { out } = await shop.run('policy', 'review', './policies', '-A', ...shop.inputs, '--owner', 'shop')
+  expect(out).toContain(`--deny ${args[1]}`)
+  expect(out).not.toContain(`--allow ${args[1]}`)
+  expect(await shop.decide('--allow', args[1])).toContain("the guarantee 'shop/web -> shop/db' forbids")
+})

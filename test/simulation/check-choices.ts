@@ -149,7 +149,9 @@ function checkPromise(session: Session, { item, choice }: Decision, all: readonl
       subjects.find((one) => !allows(one) && !others.some((other) => mayClose(session, other, one))),
     )
   // A range leaves out what the user has blocked.
-  if (allowing.includes(choice.effect.kind) && session.givenUp.length === 0)
+  // A server that the input lacks gets no rule, and its item says that the other end denies the call.
+  const lacksServer = item.connections.some(({ destination }) => isGuess({ source: '', destination }))
+  if (allowing.includes(choice.effect.kind) && session.givenUp.length === 0 && !lacksServer)
     refute(
       'offer-lacks-access',
       claim,

@@ -51,7 +51,9 @@ async function checkDecisions(session: Session, change: string, input: object): 
   if (wait === undefined) return compareDecisions(session, change, input, undefined)
   await session.undoAfter(async () => {
     await removeLinesAdmitting(session, wait)
-    await compareDecisions(session, change, input, wait)
+    // A wait follows a renamed workload. A connection that was removed with a wider line has nothing to follow.
+    const isGone = change === 'renaming' && !session.review.waiting.some(({ id }) => id === wait.id)
+    await compareDecisions(session, change, input, isGone ? undefined : wait)
   })
 }
 

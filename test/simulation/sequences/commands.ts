@@ -128,7 +128,11 @@ function decideWide({ cluster, reviews }: Start, state: State, verb: Verb, membe
     args: [`--${verb}`, id],
     decided: sets.reduce((decided, one) => withLine(decided, verb, one), state.decided),
     // The id of an item that the review no longer lists can have ended with that item.
-    mayBeRefused: stored === undefined || (verb === 'remove' && isWaiting(state.decided, own)),
+    mayBeRefused:
+      stored === undefined ||
+      (verb === 'remove' && isWaiting(state.decided, own)) ||
+      // Rule 6: no answer allows what a guarantee forbids.
+      (verb === 'allow' && sets.some(({ set }) => overlaps(set, state.decided.guaranteed))),
   }
 }
 

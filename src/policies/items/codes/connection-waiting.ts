@@ -14,6 +14,7 @@ import { isAllowedById, isDeniedByUser } from '#policies/decisions/decided-needs
 import { setOfLine } from '#policies/decisions/denied-sets'
 import { idOfNeed } from '#policies/decisions/ids'
 import { idsOfPresentRange } from '#policies/decisions/range-lines'
+import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { linesOfWait, linesWithId, namespacesOfWait } from '#policies/decisions/stored-ends'
 import {
   portRangeOf,
@@ -182,6 +183,7 @@ function waitingItem(
     present.length === 0 && asked.length > 0 ? [...new Set(asked)] : teamsOf(view, connections, view.namespace)
   const twins = callsOfTwins(view, connections).map(needTitle)
   const ofTeam = partsOfTeam(view, connections, parts)
+  const [guarantee] = connections.flatMap((one) => guaranteeAgainst(view, one)?.text ?? [])
   const item: ListedItem<ConnectionWaiting> = {
     id: first.id,
     kind: daysLeft < 0 ? 'open' : 'fragile',
@@ -200,8 +202,10 @@ function waitingItem(
     facts: [
       ...(original?.facts.filter(({ kind }) => factsForOwner.has(kind)) ?? []),
       ...(twins.length === 0 ? [] : [{ kind: 'needs-own-label', connections: twins } as const]),
+      ...(guarantee === undefined ? [] : [{ kind: 'against-guarantee', guarantee, exception: null } as const]),
     ],
-    choices: isIncluded ? [denial] : [denial, { ...acceptance, risks }],
+    choices: isIncluded || guarantee !== undefined ? [denial] : [denial, { ...acceptance, risks }],
+    ...(guarantee !== undefined && { withheld: ['allow'] }),
     connections,
     parts: ofTeam ?? parts,
     widening,
@@ -209,7 +213,7 @@ function waitingItem(
     isStoredAtOneEnd: ofTeam !== undefined,
     accepts: [],
   }
-  if (!isPinned) return item
+  if (!isPinned || guarantee !== undefined) return item
   const hasInternetRule = connections.every((one) => wideRulesMatching(view, one).some(({ isInternet }) => isInternet))
   return { ...item, alternative: { ...internetChoiceOf(item), ...(!hasInternetRule && { adds: 'lasting' }) } }
 }
