@@ -99,6 +99,8 @@ export type DependencyFault =
   | { readonly kind: 'wrong-domain'; readonly domain: string }
   /** The name of a StatefulSet's pod is below another Service than its `serviceName`. */
   | { readonly kind: 'no-pod-name'; readonly owner: PodSet }
+  /** The DNS server has names for pods only under a headless Service. */
+  | { readonly kind: 'not-headless'; readonly reason: string }
   /** The Service has no pod of that name. */
   | { readonly kind: 'no-replica' }
   /** The lookup fails for any other reason. */

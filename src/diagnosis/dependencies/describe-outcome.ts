@@ -49,6 +49,8 @@ export function describeOutcome(resolution: Resolution, fault: DependencyFault):
         message: `pod ${pod} has no name in ${subject}: the serviceName of ${printRef(refOf(fault.owner.meta))} is ${fault.owner.serviceName ?? 'not set'}`,
         hint: 'use the same Service in the address and in serviceName',
       }
+    case 'not-headless':
+      return { ...unresolved, message: fault.reason, hint: 'give the pods a headless Service, with clusterIP: None' }
     case 'no-replica':
       return {
         ...unresolved,

@@ -7,6 +7,7 @@ import { backendGaps } from '#diagnosis/context/coverage/object-gaps'
 import { slicesOf } from '#diagnosis/context/environment/endpoint-slices'
 import { buildDnsServer } from '#network/dns/build-dns-server'
 import { chooseClusterDomain, defaultClusterDomain } from '#network/dns/cluster-domain'
+import { runsKubeDns, whyKubeDnsLacksPods } from '#network/dns/kube-dns'
 import { type ClusterResolution, resolveInCluster } from '#network/dns/resolve-in-cluster'
 import { buildPodResolvConf, type PodDns } from '#network/dns/resolver/pod-resolv-conf'
 import { emptyResolvConf, printResolvConf } from '#network/dns/resolver/resolv-conf'
@@ -134,6 +135,8 @@ function hasKnownRecords(context: Context, service: Service, pod: string | undef
 function missingPodRecord({ cluster }: Context, service: Service, name: string): DependencyFault | undefined {
   const pod = selectedPods(cluster, service).find(({ hostname, meta }) => (hostname ?? meta.name) === name)
   if (pod === undefined) return { kind: 'no-replica' }
+  if (!isHeadless(service) && runsKubeDns(cluster))
+    return { kind: 'not-headless', reason: whyKubeDnsLacksPods(service) }
   if (pod.isReady || service.publishNotReadyAddresses) return undefined
   return {
     kind: 'unresolved',

@@ -12,6 +12,7 @@ import type { Corefile, ServerBlock } from './corefile/corefile'
 import { parseCorefile } from './corefile/parse-corefile'
 import { canonicalName, isReverseZone, matchZone } from './domain-name'
 import { corefileFinding } from './findings'
+import { kubeDnsOptions, runsKubeDns } from './kube-dns'
 import { buildPluginChain } from './plugins/build-plugin-chain'
 import type { DnsHandler } from './plugins/plugin'
 import { createPluginReporter } from './plugins/plugin-notes'
@@ -42,6 +43,7 @@ export function buildDnsServer(input: DnsServerInput): Parsed<DnsServer> {
   const origin = corefileMapOf(input.cluster)?.meta.origin ?? { file: 'no Corefile' }
   const notes = createPluginReporter(origin)
   const blocks = servedBlocks(corefile, input.cluster)
+  const options = runsKubeDns(input.cluster) ? kubeDnsOptions : undefined
   const chains = new Map<string, DnsHandler>()
   const zones: string[] = []
   const isBroken = findings.some(({ code }) => code === 'dns.corefile-broken')
@@ -56,7 +58,7 @@ export function buildDnsServer(input: DnsServerInput): Parsed<DnsServer> {
       : answer({ ...question, depth })
   }
   for (const block of blocks) {
-    const built = buildPluginChain(block, { ...input, notes, lookUp, readFile: fileReader(input.cluster) })
+    const built = buildPluginChain(block, { ...input, options, notes, lookUp, readFile: fileReader(input.cluster) })
     for (const zone of block.zones) if (!chains.has(zone)) chains.set(zone, built.answer)
     zones.push(...built.zones)
   }
@@ -95,8 +97,9 @@ const corefiles = new WeakMap<Cluster['configMaps'], Map<string, Parsed<Corefile
 /** Caches the parsed Corefile, because `check` builds one DNS server per Service from the same ConfigMaps. */
 function cachedCorefile(input: DnsServerInput): Parsed<Corefile> {
   const byDomain = corefiles.get(input.cluster.configMaps) ?? new Map<string, Parsed<Corefile>>()
-  const parsed = byDomain.get(input.clusterDomain) ?? readCorefile(input)
-  corefiles.set(input.cluster.configMaps, byDomain.set(input.clusterDomain, parsed))
+  const key = `${input.clusterDomain} ${runsKubeDns(input.cluster)}`
+  const parsed = byDomain.get(key) ?? readCorefile(input)
+  corefiles.set(input.cluster.configMaps, byDomain.set(key, parsed))
   return parsed
 }
 
@@ -107,10 +110,19 @@ function readCorefile({ cluster, clusterDomain }: DnsServerInput): Parsed<Corefi
   const usual = `. {\n kubernetes ${clusterDomain} in-addr.arpa ip6.arpa\n forward . /etc/resolv.conf\n}\n`
   const message = `the input has no Corefile; using the CoreDNS defaults: zone ${clusterDomain}, ttl 5, pods disabled`
   const parsed = parseCorefile(usual, { file: 'no Corefile' })
+  const ofKubeDns = {
+    message: `cluster DNS is kube-dns. Portolan assumes the zone ${clusterDomain}, and does not read its stub domains`,
+    hint: 'look up a name in a stub domain from a pod',
+  }
   return {
     value: parsed.value,
     findings: [
-      corefileFinding('dns.no-corefile', { message, hint: 'add kubectl -n kube-system get configmap coredns -o yaml' }),
+      corefileFinding(
+        'dns.no-corefile',
+        runsKubeDns(cluster)
+          ? ofKubeDns
+          : { message, hint: 'add kubectl -n kube-system get configmap coredns -o yaml' },
+      ),
     ],
   }
 }

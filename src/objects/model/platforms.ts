@@ -5,6 +5,7 @@ export const components = {
   'kube-proxy': { containers: ['kube-proxy'] },
   'kube-apiserver': { containers: ['kube-apiserver'] },
   'node-local-dns': { containers: ['node-cache'], image: 'dns-node-cache' },
+  'kube-dns': { containers: [], image: 'k8s-dns-kube-dns' },
   cilium: { containers: ['cilium-agent'] },
   calico: { containers: ['calico-node'] },
   flannel: { containers: ['kube-flannel'] },

@@ -207,6 +207,7 @@ function faultOfAddress(scope: Scope, resolution: Resolution, workload: PodSet, 
     case 'alias-loop':
     case 'wrong-domain':
     case 'no-pod-name':
+    case 'not-headless':
     case 'untranslated-port':
       return { ...worded(outcome), isMismatch: true, proof: 'certain' }
     case 'no-port': {

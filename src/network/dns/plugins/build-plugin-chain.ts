@@ -22,6 +22,8 @@ export type PluginChainInput = {
   readonly cluster: Cluster
   readonly slices: readonly EndpointSlice[]
   readonly nodeSearch?: readonly string[]
+  /** What a server other than CoreDNS does differently. */
+  readonly options?: Partial<KubernetesOptions> | undefined
   readonly notes: PluginReporter
   readonly lookUp: DnsHandler
   readonly readFile: ReadFile
@@ -33,7 +35,7 @@ type Kubernetes = { readonly options: KubernetesOptions; readonly index: ZoneInd
 
 export function buildPluginChain(block: ServerBlock, input: PluginChainInput): PluginChain {
   const found = block.directives.find(({ name }) => name === 'kubernetes')
-  const options = found === undefined ? undefined : parseKubernetesPlugin(found, block.zones, input.notes)
+  const options = found && { ...parseKubernetesPlugin(found, block.zones, input.notes), ...input.options }
   const kubernetes = options === undefined ? undefined : { options, index: indexZone(input, options) }
   const names = [...new Set(block.directives.map(({ name }) => name))].filter((name) => !nonAnsweringPlugins.has(name))
   const ordered = names.sort((a, b) => placeOf(a) - placeOf(b))

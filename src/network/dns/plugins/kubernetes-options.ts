@@ -16,6 +16,8 @@ export type KubernetesOptions = {
   readonly selector?: LabelTest
   readonly hasEndpoints: boolean
   readonly ignoresEmptyServices: boolean
+  /** Set for kube-dns. No Corefile has this option. */
+  readonly namesOnlyHeadlessPods?: boolean
   readonly isZonal: boolean
   /** True when only endpoints with a hostname get PTR records. */
   readonly pointersNeedHostname: boolean

@@ -3,6 +3,7 @@ import { type Family, familyOf, parseIp, printIp } from '#base/ip'
 import { joinWithLimit, pluralize } from '#base/text'
 import type { Endpoint, EndpointSlice } from '#objects/model/endpoint-slice'
 import { isHeadless, type Service } from '#objects/model/service'
+import { whyKubeDnsLacksPods } from '../kube-dns'
 import type { KubernetesDnsQuestion } from '../parse-question'
 import type { KubernetesOptions } from '../plugins/kubernetes-options'
 import {
@@ -49,6 +50,8 @@ function findService(question: KubernetesDnsQuestion, view: ZoneView): TargetLoo
     return { because: `Service ${namespace}/${name} is not headless, and only headless ones have names by zone` }
   }
   if (isExternal) return findExternal(question, service)
+  if (view.options.namesOnlyHeadlessPods && question.endpoint && !isHeadless(service))
+    return { because: whyKubeDnsLacksPods(service) }
   if (isHeadless(service) || question.endpoint !== undefined) return findEndpoints(question, service, view)
   return findAddresses(question, service)
 }
