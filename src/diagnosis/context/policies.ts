@@ -6,7 +6,8 @@ import type { PolicyResult } from '#network/policy/evaluate/result'
 import { policyEngineFindings } from '#network/policy/policy-engine-findings'
 import type { Gap } from '#objects/model/gap'
 import type { Context } from './context'
-import { evaluateThroughEntrance } from './entrances/evaluate-entrance'
+import { evaluateThroughEntrance, withRedirect } from './entrances/evaluate-entrance'
+import { redirectedCallOf } from './entrances/local-redirect'
 import { policyEngines } from './environment/policy-engines'
 import { applyMeshVerdict, connectionsOnWire, meshVerdictOf } from './mesh'
 import { evaluateWithAddressRules } from './platform/address-rules'
@@ -39,8 +40,10 @@ export function policyFindings(context: Context): readonly Finding[] {
 /** Evaluates a connection. If one direction is certainly denied, the coverage gaps of the other direction are omitted. */
 export function evaluateConnection(
   context: Context,
-  connection: EndpointConnection,
+  called: EndpointConnection,
 ): { readonly answer: PolicyResult; readonly gaps: readonly Gap[] } {
+  const redirected = redirectedCallOf(context, called)
+  const connection = redirected?.connection ?? called
   const { policyIndex, track } = preparedPoliciesOf(context)
   // The mesh first decides the port on the wire, which is the one that the plugin's policies see.
   const mesh = meshVerdictOf(context, connection)
@@ -54,7 +57,7 @@ export function evaluateConnection(
           .reduce(joinLegs)
       : evaluateThroughEntrance(context, { ...connection, entrance }, evaluate),
   )
-  const answer = applyMeshVerdict(value, mesh)
+  const answer = applyMeshVerdict(redirected ? withRedirect(value, redirected.sentence) : value, mesh)
   return { answer, gaps: answer.allowed === null ? gaps : [] }
 }
 

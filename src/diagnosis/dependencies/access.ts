@@ -2,6 +2,7 @@
 
 import { type Family, parseIp } from '#base/ip'
 import type { Context } from '#diagnosis/context/context'
+import { redirectedCallOf } from '#diagnosis/context/entrances/local-redirect'
 import { addressDoubtCode, hasOtherForm } from '#diagnosis/context/platform/address-rules'
 import { evaluateConnection, preparedPoliciesOf } from '#diagnosis/context/policies'
 import { stableLabels } from '#flows/stable-labels'
@@ -37,10 +38,10 @@ export function accessOfAny(
   }: AccessTarget,
 ): Access | undefined {
   const { policyIndex } = preparedPoliciesOf(context)
-  let first: (PolicyResult & { readonly connection: EndpointConnection }) | undefined
+  let first: (PolicyResult & { readonly connection: EndpointConnection; readonly isTranslated: boolean }) | undefined
   for (const source of sources) {
     const family = entrance?.ip.family ?? familyOf(source, target)
-    const connection = {
+    const connection: EndpointConnection = {
       source,
       target,
       ...at,
@@ -51,11 +52,12 @@ export function accessOfAny(
       ...(entrance && { entrance }),
       ...(family && { family }),
     }
+    const redirected = redirectedCallOf(context, connection)
     const ends = { source: classOf(policyIndex, source, family).id, target: classOf(policyIndex, target, family).id }
     // Decisions are cached by class, so the reasons are computed only for a denial.
     // A node's class does not show from which of its addresses it sends.
     const isDecided =
-      entrance === undefined &&
+      (entrance ?? redirected) === undefined &&
       (http === undefined || policyIndex.semantics.evaluateRequest === undefined) &&
       !isOnHost(source) &&
       !context.evaluatesMesh &&
@@ -70,11 +72,15 @@ export function accessOfAny(
       return {
         kind: 'unknown',
         reason: sentence,
-        ...(['mesh.unknown', 'cilium.request-unknown', addressDoubtCode].includes(code) &&
+        ...(['mesh.unknown', 'cilium.request-unknown', 'policy.ends-unknown', addressDoubtCode].includes(code) &&
           changes[0] && { fix: changes[0] }),
       }
     }
-    first ??= { ...answer, connection }
+    first ??= {
+      ...answer,
+      connection: redirected?.connection ?? connection,
+      isTranslated: (entrance ?? redirected) !== undefined,
+    }
   }
   if (first === undefined) return undefined
   const direction = first.egress.decision === 'denied' ? 'egress' : 'ingress'
@@ -89,7 +95,7 @@ export function accessOfAny(
     direction,
     connection: first.connection,
     policy: because.findLast(({ object }) => object !== undefined)?.object,
-    reason: named((entrance ? because[0] : (because.at(-1) ?? because[0])).sentence),
+    reason: named((first.isTranslated ? because[0] : (because.at(-1) ?? because[0])).sentence),
     fix: changes[0] && named(because[0].code === 'mesh.denied' ? changes[0] : withLabels(changes[0], peer)),
     ...(closestRule && because[0].code !== 'mesh.denied' && { closestRule }),
     ...(because[0].code === 'mesh.denied' && { mesh: true }),

@@ -1,7 +1,7 @@
 /** An external client is traced to a Service's ClusterIP if the input shows no other address. A real client never uses that one. */
 
 import { parseIp, printIp } from '#base/ip'
-import { statusOf } from '#diagnosis/context/report'
+import { withDoubtedFailure } from '#diagnosis/context/report'
 import { splitPort } from '#diagnosis/context/targets/target-syntax'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
@@ -23,14 +23,4 @@ export function withAddressDoubt(
   const service = [...services.values()].find(({ clusterIPs }) => clusterIPs.includes(address))
   if (service === undefined || !(isRouted || isExposed(service))) return path
   return withDoubtedFailure(path, addressUnknown, `Service ${keyOf(service.meta)} has no load balancer IP in the input`)
-}
-
-export function withDoubtedFailure(path: PacketPath, code: string, sentence: string | undefined): PacketPath {
-  if (sentence === undefined || statusOf([path.request.verdict]) !== 'failed') return path
-  const { drop: _drop, ...request } = path.request
-  const reason = { code, sentence }
-  return {
-    ...path,
-    request: { ...request, verdict: { kind: 'unknown', because: [reason, ...request.verdict.because] } },
-  }
 }

@@ -7,22 +7,26 @@ import { containsIp, parsePrefix } from '#base/prefix'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { agentsOf, ciliumSettings, flagValueOf, isOlderThan, realNodesOf } from '#diagnosis/context/platform/agents'
+import {
+  type Announcement,
+  announcementsOfService,
+  announcersWithoutPod,
+  matchesAny,
+} from '#diagnosis/context/platform/announcements'
 import { platformOf } from '#diagnosis/context/platform/detect-platform'
 import { eventEvidence } from '#diagnosis/context/platform/events'
 import { platformFinding } from '#diagnosis/context/platform/findings'
 import type { Cluster } from '#objects/model/cluster'
-import { selectedPods } from '#objects/model/cluster-index'
 import { completenessOf } from '#objects/model/completeness'
 import type { ExplainFinding } from '#objects/model/explanation'
-import { keyOf, type Labels, refOf } from '#objects/model/meta'
+import { keyOf, refOf } from '#objects/model/meta'
 import { type PlatformObjectOf, platformObjectsOf } from '#objects/model/platform-object'
 import type { NetworkComponent } from '#objects/model/platforms'
 import type { Pod } from '#objects/model/pod'
-import { type LabelSelector, matchesSelector } from '#objects/model/selector'
+import { matchesSelector } from '#objects/model/selector'
 import type { Service } from '#objects/model/service'
 
 type Pool = PlatformObjectOf<'pool'>
-type Announcement = PlatformObjectOf<'announcement'>
 
 const excludeLabel = 'node.kubernetes.io/exclude-from-external-load-balancers'
 
@@ -32,7 +36,6 @@ const indexOf = memoize((cluster: Cluster) => ({
     containers.some(({ ports }) => ports.some(({ hostPort }) => hostPort)),
   ),
   pools: platformObjectsOf(cluster, 'pool'),
-  announcements: platformObjectsOf(cluster, 'announcement'),
 }))
 
 const announcingKinds = {
@@ -51,6 +54,7 @@ export function checkLoadBalancer(cluster: Cluster, service: Service): readonly 
     const byPool = indexOf(cluster)
       .pools.filter(({ ranges }) => ranges.some((range) => isInRange(range, ip)))
       .map((pool) => checkAnnouncement(cluster, service, pool, text))
+    if (byPool.length === 0) return checkLeaseHolders(cluster, service)
     return byPool.some((findings) => findings.length === 0) ? [] : (byPool[0] ?? [])
   })
   return [...faults, ...checkProbe(cluster, service)]
@@ -111,11 +115,6 @@ function checkAnnouncement(cluster: Cluster, service: Service, pool: Pool, addre
   return checkLeaseHolders(cluster, service, own)
 }
 
-/** An empty list of selectors matches everything. */
-function matchesAny(selectors: readonly LabelSelector[], labels: Labels): boolean {
-  return selectors.length === 0 || selectors.some((selector) => matchesSelector(selector, labels))
-}
-
 /** MetalLB reads only its own namespace (internal/k8s/k8s.go, 0.16), and only its speakers announce. */
 function whyInactive(
   cluster: Cluster,
@@ -158,20 +157,13 @@ function excludesAllSpeakers(cluster: Cluster): boolean {
   )
 }
 
-/** Before 1.20.2 (pull request 46399), Cilium elects the announcing node without regard to endpoints. */
 function checkLeaseHolders(
   cluster: Cluster,
   service: Service,
-  policies: readonly Announcement[],
+  policies?: readonly Announcement[],
 ): readonly ExplainFinding[] {
-  const [agent] = agentsOf(cluster, 'cilium')
-  if (service.externalTrafficPolicy !== 'Local' || agent === undefined || !isOlderThan(agent, 1, 20, 2)) return []
-  const served = new Set(selectedPods(cluster, service).flatMap(({ isReady, nodeName }) => (isReady ? [nodeName] : [])))
-  const empty = realNodesOf(cluster)
-    .filter(({ meta, isReady }) => isReady && !served.has(meta.name))
-    .filter(({ meta }) => policies.some(({ nodes }) => matchesAny(nodes, meta.labels)))
-    .map(({ meta }) => meta.name)
-  if (served.size === 0 || empty.length === 0) return []
+  const empty = announcersWithoutPod(cluster, service, policies)
+  if (empty.length === 0) return []
   return [
     platformFinding('platform.load-balancer-backend', service.meta, {
       path: 'spec.externalTrafficPolicy',
@@ -257,18 +249,11 @@ function isInRange(range: string, ip: Ip): boolean {
   return first?.family === ip.family && last !== undefined && compareIp(first, ip) <= 0 && compareIp(ip, last) <= 0
 }
 
-function announcementsOf(cluster: Cluster, pool: Pool, { meta }: Service): readonly Announcement[] {
-  // Cilium adds these two labels before it matches a Service.
-  const labels = {
-    ...meta.labels,
-    'io.kubernetes.service.namespace': meta.namespace,
-    'io.kubernetes.service.name': meta.name,
-  }
-  return indexOf(cluster).announcements.filter(
-    ({ provider, pools, poolSelectors, services }) =>
+function announcementsOf(cluster: Cluster, pool: Pool, service: Service): readonly Announcement[] {
+  return announcementsOfService(cluster, service).filter(
+    ({ provider, pools, poolSelectors }) =>
       // Cilium also announces the addresses that MetalLB assigns.
       (provider === pool.provider || provider === 'Cilium') &&
-      matchesAny(services, labels) &&
       (pools.length + poolSelectors.length === 0 ||
         pools.includes(pool.meta.name) ||
         poolSelectors.some((selector) => matchesSelector(selector, pool.meta.labels))),

@@ -98,8 +98,8 @@ function evaluateEnds(call: Call, ends: SeenEnds, evaluate: Evaluate): PolicyRes
   const egress = isTargetHidden ? withFact(leaving.egress, hiddenTarget, call) : leaving.egress
   if (ends.kind !== 'delivered') {
     const checked =
-      ends.destination === undefined ? withUnknown(leaving, 'egress', ends.reason) : { ...leaving, egress }
-    return withUnknown(checked, 'ingress', ends.reason)
+      ends.destination === undefined ? withUnknown(leaving, 'egress', ends.reason, ends.fix) : { ...leaving, egress }
+    return withUnknown(checked, 'ingress', ends.reason, ends.fix)
   }
   const arriving = evaluate({ ...plain, source: ends.source, target: backend.endpoint, port: backend.port })
   const isSourceHidden = ends.source !== call.source && !isSameEnd(ends.source, call.source)
@@ -140,14 +140,28 @@ function fixOfHiddenEnd({ source, service, entrance }: Call): readonly string[] 
   ]
 }
 
+/** Says why the policies see another server than the client calls. */
+export function withRedirect({ egress, ingress, notes }: PolicyResult, sentence: string): PolicyResult {
+  const explained = (side: DirectionResult): DirectionResult =>
+    side.decision === 'denied' ? withSentence(side, sentence) : side
+  return resultOf(explained(egress), explained(ingress), [sentence, ...notes])
+}
+
 function withSentence(side: DirectionResult, addition: string): DirectionResult {
   const [first, ...rest] = side.because
   return { ...side, because: [{ ...first, sentence: `${first.sentence}. ${capitalize(addition)}` }, ...rest] }
 }
 
-function withUnknown(result: PolicyResult, direction: Direction, sentence: string): PolicyResult {
+function withUnknown(result: PolicyResult, direction: Direction, sentence: string, fix?: string): PolicyResult {
   const because = [{ code: 'policy.ends-unknown', sentence }] as const
-  const unknown: DirectionResult = { decision: 'unknown', because, rules: [], tiers: '', others: [], changes: [] }
+  const unknown: DirectionResult = {
+    decision: 'unknown',
+    because,
+    rules: [],
+    tiers: '',
+    others: [],
+    changes: fix ? [fix] : [],
+  }
   const { egress, ingress, notes } = result
   return direction === 'egress' ? resultOf(unknown, ingress, notes) : resultOf(egress, unknown, notes)
 }

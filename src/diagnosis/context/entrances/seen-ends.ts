@@ -13,7 +13,7 @@ import { describeMasqueradeDoubt, masqueradeOfCall } from '../platform/node-masq
 import { preparedPoliciesOf } from '../prepared-policies'
 import { statusOf } from '../report'
 import { walkComputed } from './computed-datapath'
-import { type EntranceTrace, traceEntrance } from './trace-entrance'
+import { announcerUnknown, type EntranceTrace, traceEntrance } from './trace-entrance'
 
 export type EntranceCall = { readonly source: Endpoint; readonly entrance: Entrance; readonly protocol: Protocol }
 
@@ -36,7 +36,7 @@ export type SeenEnds = {
       readonly source: Endpoint
     }
   /** The packet reaches no backend, whatever the policies are, or the input does not show where it goes. */
-  | { readonly kind: 'stopped' | 'unknown'; readonly reason: string }
+  | { readonly kind: 'stopped' | 'unknown'; readonly reason: string; readonly fix?: string | undefined }
 )
 
 const known = memoizePerObjects(() => new Map<string, readonly SeenEnds[]>())
@@ -108,9 +108,13 @@ function endsOfTrace(context: Context, client: Endpoint, { question, path }: Ent
     destination: egress && { endpoint: endpointOfPeer(context, egress), port: egress.port },
   }
   const status = statusOf([verdict])
+  const fix =
+    verdict.because[0].code === announcerUnknown
+      ? 'set externalTrafficPolicy: Cluster, or run a pod on every node that can announce the address'
+      : undefined
   const { ip, port } = parseEndpoint(steps.at(-1)?.packet.destination ?? '') ?? {}
   if (status !== 'ok' || ip === undefined || port === undefined)
-    return { ...common, kind: status === 'failed' ? 'stopped' : 'unknown', reason: verdict.because[0].sentence }
+    return { ...common, kind: status === 'failed' ? 'stopped' : 'unknown', reason: verdict.because[0].sentence, fix }
   const backend = { endpoint: endpointOfIp(preparedPoliciesOf(context).base, ip), port }
   if (backend.endpoint.kind === 'address' && isSameIp(ip, question.destination.ip))
     return { ...common, kind: 'unknown', reason: `no node translates ${printIp(ip)}: ${verdict.because[0].sentence}` }

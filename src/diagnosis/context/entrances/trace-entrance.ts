@@ -8,12 +8,17 @@ import { behindEntrance } from '#network/policy/evaluate/entrance'
 import { serviceNameLabel } from '#objects/model/endpoint-slice'
 import { nodeIps } from '#objects/model/node'
 import type { PacketPath, PathQuery } from '#objects/model/path'
+import type { Service } from '#objects/model/service'
 import type { Context } from '../context'
 import { slicesOf } from '../environment/endpoint-slices'
+import { announcersWithoutPod } from '../platform/announcements'
 import { preparedPoliciesOf } from '../prepared-policies'
+import { withDoubtedFailure } from '../report'
 
 /** `question` has the entry node, if several are possible, and the backend, if the Service has several. */
 export type EntranceTrace = { readonly question: PathQuery; readonly path: PacketPath }
+
+export const announcerUnknown = 'path.announcer-unknown'
 
 /** Each node's rules are computed for the trace, so a large cluster is sampled. */
 const max = { nodesWithBackend: 4, otherNodes: 8, backendsOfOneKind: 4 } as const
@@ -23,27 +28,42 @@ export function traceEntrance(
   question: PathQuery,
   walk: (question: PathQuery) => PacketPath,
 ): readonly EntranceTrace[] {
-  const entries = entryNodesOf(context, question).map((entryNode) => ({ ...question, entryNode }))
-  return (entries.length > 0 ? entries : [question]).flatMap((entered) => {
+  const service = balancedServiceOf(context, question)
+  const entries = (service ? entryNodesOf(context, service) : []).map((entryNode) => ({ ...question, entryNode }))
+  const traces = (entries.length > 0 ? entries : [question]).flatMap((entered) => {
     const { targets } = walk({ ...entered, isReplyWanted: false, passesPolicies: true }).request
     const addresses = question.backend === undefined ? targets.map(({ address }) => address) : []
     const toBackends = sampleBackends(context, entered, addresses).map((backend) => ({ ...entered, backend }))
     return (addresses.length > 1 ? toBackends : [entered]).map((own) => ({ question: own, path: walk(own) }))
   })
+  const isAnnounced = service?.loadBalancerIngress.some(({ ip }) => ip === printIp(question.destination.ip))
+  const announcers = service && isAnnounced ? announcersWithoutPod(context.cluster, service) : []
+  const doubt = `Cilium can announce the address from ${joinWithLimit(announcers, 4)}, where externalTrafficPolicy: Local drops the call. Its Lease cilium-l2announce-${service?.meta.namespace}-${service?.meta.name} shows which node does`
+  const announced = announcers.slice(0, 1).map((entryNode) => ({ ...question, entryNode }))
+  return [
+    ...traces,
+    ...announced.map((own) => ({
+      question: own,
+      path: withDoubtedFailure(walk(own), announcerUnknown, doubt),
+    })),
+  ]
 }
 
-/** Empty if the packet has only one way in. With `externalTrafficPolicy: Local`, only the nodes with an endpoint get it. */
-function entryNodesOf(
-  context: Context,
+/** Returns undefined if the packet has only one way in. */
+function balancedServiceOf(
+  { cluster }: Context,
   { source, destination, port, protocol, entryNode }: PathQuery,
-): readonly string[] {
-  const { cluster } = context
-  if ((source.pod ?? source.node ?? entryNode) !== undefined) return []
+): Service | undefined {
+  if ((source.pod ?? source.node ?? entryNode) !== undefined) return undefined
   const address = printIp(destination.ip)
-  if ([...cluster.nodes.values()].some((node) => nodeIps(node).includes(address))) return []
+  if ([...cluster.nodes.values()].some((node) => nodeIps(node).includes(address))) return undefined
   const [behind] = behindEntrance(cluster, { ip: destination.ip, port }, protocol, 'outside')
-  if (behind?.kind !== 'service') return []
-  const { meta, externalTrafficPolicy } = behind.service
+  return behind?.kind === 'service' ? behind.service : undefined
+}
+
+/** With `externalTrafficPolicy: Local`, a load balancer sends only to the nodes with an endpoint. */
+function entryNodesOf(context: Context, { meta, externalTrafficPolicy }: Service): readonly string[] {
+  const { cluster } = context
   const serving = new Set(
     slicesOf(context)
       .value.filter((one) => one.meta.namespace === meta.namespace && one.meta.labels[serviceNameLabel] === meta.name)

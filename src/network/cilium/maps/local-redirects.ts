@@ -19,8 +19,10 @@ export type LocalRedirect = {
   readonly backends: readonly { readonly ip: Ip; readonly port: number; readonly pod: Pod; readonly path: string }[]
 }
 
+type RedirectContext = Pick<NodeContext, 'cluster' | 'node' | 'settings' | 'findings'>
+
 /** A policy has no effect on a node where it selects no ready pod. */
-export function localRedirects(context: NodeContext): readonly LocalRedirect[] {
+export function localRedirects(context: RedirectContext): readonly LocalRedirect[] {
   const policies = [...context.cluster.localRedirectPolicies.values()].sort((a, b) =>
     compareText(keyOf(a.meta), keyOf(b.meta)),
   )
@@ -38,7 +40,7 @@ export function localRedirects(context: NodeContext): readonly LocalRedirect[] {
   return policies.flatMap((policy) => redirectsOf(context, policy))
 }
 
-function redirectsOf(context: NodeContext, policy: CiliumLocalRedirectPolicy): readonly LocalRedirect[] {
+function redirectsOf(context: RedirectContext, policy: CiliumLocalRedirectPolicy): readonly LocalRedirect[] {
   // Backends can be hostNetwork pods, which are not Cilium endpoints.
   const pods = [...context.cluster.pods.values()]
     .filter(
@@ -64,7 +66,7 @@ function redirectsOf(context: NodeContext, policy: CiliumLocalRedirectPolicy): r
 
 type Frontend = { readonly ip: Ip; readonly port: number; readonly protocol: Protocol; readonly name: string }
 
-function frontendsOf(context: NodeContext, { frontend, meta }: CiliumLocalRedirectPolicy): readonly Frontend[] {
+function frontendsOf(context: RedirectContext, { frontend, meta }: CiliumLocalRedirectPolicy): readonly Frontend[] {
   if (frontend.kind === 'address') {
     const ip = parseIp(frontend.ip)
     if (ip === undefined) return []
