@@ -9,6 +9,8 @@ import type { Rule } from './rule'
 import { addressesRule } from './rules/addresses'
 import { apiCallsRule } from './rules/api-calls'
 import { ciliumRoutingRule } from './rules/cilium-routing'
+import { closedProxiesRule } from './rules/closed-proxies'
+import { clusterIpPeersRule } from './rules/cluster-ip-peers'
 import { deadEndpointsRule } from './rules/dead-endpoints'
 import { deniedCallsRule } from './rules/denied-calls'
 import { failingPodsRule } from './rules/failing-pods'
@@ -66,6 +68,8 @@ export const allRules: readonly Rule[] = [
   missingServicesRule,
   platformRule,
   servicesRule,
+  closedProxiesRule,
+  clusterIpPeersRule,
   deadEndpointsRule,
   removedServicesRule,
   unverifiedChangesRule,

@@ -1,10 +1,14 @@
 /** Collects the verdicts and the causes along the connections of a question. It does not choose between them. */
 
 import { undefinedOnFailure } from '#base/failure'
+import { parseIp } from '#base/ip'
 import { isGap } from '#diagnosis/checks/check-cluster'
 import { placeOf } from '#diagnosis/checks/fault'
+import { denialProof } from '#diagnosis/checks/scope'
 import { QueryError } from '#diagnosis/context/query-error'
+import { internetAddresses, isInternet } from '#diagnosis/context/targets/target-syntax'
 import { deniedBackends } from '#diagnosis/dependencies/stages/policy'
+import { accessOfVisitors, fixForVisitors } from '#diagnosis/dependencies/visitor-access'
 import { type PathReport, type PathRequest, queryPath } from '#diagnosis/path/path'
 import { isServedByNodeProxy } from '#objects/model/node-proxy'
 import { isExposed } from '#objects/model/service'
@@ -43,6 +47,8 @@ export function examine(assessment: Assessment, question: Question): Examined {
   const atEntry = [...outboundCauses(assessment, url), ...(entry?.causes ?? []), ...loopCauses(url)]
   if (![...atEntry, ...asked].some(({ status }) => status === 'failed'))
     atEntry.push(...inboundCauses(assessment, question))
+  if (!atEntry.some(({ stage, status }) => stage !== 'route' && status === 'failed'))
+    atEntry.push(...visitorCauses(assessment, question))
   // The backends of a rule that may not take the request decide nothing.
   const isRouted = !atEntry.some(({ stage, status }) => stage === 'route' && status === 'unknown')
   const onPath: readonly Placed[] = [
@@ -80,6 +86,23 @@ function outboundCauses(assessment: Assessment, url: Question['url']): readonly 
     const status = isDoubtful && cause.status === 'failed' ? 'warning' : cause.status
     return isDenied === false ? [] : [{ ...cause, stage: 'load-balancer', status }]
   })
+}
+
+/** A request from outside must first pass the policies of the proxy. */
+function visitorCauses({ context }: Assessment, { url, packet }: Question): readonly VerdictCause[] {
+  const entry = url?.outbound === undefined ? url?.match.entry : undefined
+  const visitor = packet && parseIp(isInternet(packet.source) ? internetAddresses.client[0] : packet.source)
+  if (url === undefined || entry === undefined) return []
+  const { port } = url.request
+  const access = accessOfVisitors(context, entry, port, visitor)
+  if (access === undefined) return []
+  const { kind, reason: message } = access
+  if (kind === 'unknown')
+    return [newCause('controller', 'unknown', { code: 'coverage.gap', title: 'Not decided', message })]
+  const isCertain = kind === 'closed' && denialProof(context).proof === 'certain'
+  const code = kind === 'limited' ? 'route.source-restricted' : 'check.proxy-blocked'
+  const status = isCertain ? 'failed' : kind === 'limited' ? 'warning' : 'unknown'
+  return [newCause('controller', status, { code, message, hint: fixForVisitors(entry, port) })]
 }
 
 /** Source ranges, traffic policies and masquerading decide for an external client, so `path` traces its packet. */

@@ -16,6 +16,7 @@ const titles: ReadonlyMap<string, string> = new Map(
     'Denied by policy': [
       'check.dependency-blocked',
       'check.backend-blocked',
+      'check.proxy-blocked',
       'explain.policy-denies-all',
       'route.request-denied',
     ],

@@ -1,0 +1,142 @@
+/** `explain`, `check` and `path` agree on a visitor's way to an ingress controller, on each platform. */
+import { describe, expect, test } from 'vitest'
+import { runWithProgress } from '#base/progress-generator'
+import { checkCluster } from '#diagnosis/checks/check-cluster'
+import { queryPath } from '#diagnosis/path/path'
+import { parseInputs } from '#query/analyze'
+import { answerQuestion } from '#query/dependency/answer-question'
+import { parseQuestion } from '#query/dependency/parse-question'
+import { type App, coreDns, deployment, node, object, till } from '../support/cilium-shop'
+import { networkPolicy, outsideClient, platforms } from '../support/entrance-cluster'
+
+const proxy: App = { namespace: 'edge', name: 'proxy', ip: '10.42.2.8', port: 8080, labels: { app: 'proxy' } }
+const url = 'http://till.example.com/'
+const balancer = { ip: '203.0.113.200' }
+
+type Entrance = {
+  readonly spec?: object
+  readonly ingress?: object
+  readonly hostPort?: number
+  /** Where a visitor's packet can go. */
+  readonly addresses: readonly string[]
+}
+
+const local = { externalTrafficPolicy: 'Local' }
+const entrances: Readonly<Record<string, Entrance>> = {
+  'a load balancer': { spec: { type: 'LoadBalancer' }, ingress: balancer, addresses: ['203.0.113.200:80'] },
+  'a local load balancer': {
+    spec: { type: 'LoadBalancer', ...local },
+    ingress: balancer,
+    addresses: ['203.0.113.200:80'],
+  },
+  'an external IP': { spec: { type: 'NodePort', externalIPs: ['192.0.2.37'] }, addresses: ['192.0.2.37:80'] },
+  'a node port': { spec: { type: 'NodePort' }, addresses: ['172.20.0.1:31080', '172.20.0.2:31080'] },
+  'a host port': { hostPort: 80, addresses: ['172.20.0.2:80'] },
+}
+
+const from = (peer: object): readonly object[] => [
+  networkPolicy(proxy, { policyTypes: ['Ingress'], ingress: [{ from: [peer] }] }),
+]
+const rules = {
+  'no policy': [],
+  'every address': from({ ipBlock: { cidr: '0.0.0.0/0' } }),
+  'every namespace': from({ namespaceSelector: {} }),
+  'the nodes': from({ ipBlock: { cidr: '172.20.0.0/24' } }),
+  'an office': from({ ipBlock: { cidr: '81.2.69.0/24' } }),
+  nobody: [networkPolicy(proxy, { policyTypes: ['Ingress'] })],
+} as const
+
+type Platform = keyof typeof platforms
+
+function contextOf(platform: Platform, { spec, ingress, hostPort }: Entrance, policies: readonly object[]) {
+  const args = ['/nginx-ingress-controller', '--controller-class=k8s.io/ingress-nginx']
+  const container = { name: 'main', image: 'controller:1', args, ports: [{ containerPort: 8080, hostPort }] }
+  const ports = [{ name: 'http', port: 80, targetPort: 8080, nodePort: 31080 }]
+  const status = { loadBalancer: { ingress: [ingress ?? []].flat() } }
+  const service = { spec: { clusterIP: '10.43.2.8', selector: proxy.labels, ports, ...spec }, status }
+  const backend = { service: { name: 'till', port: { number: till.port } } }
+  const rule = { host: 'till.example.com', http: { paths: [{ path: '/', pathType: 'Prefix', backend }] } }
+  const items = [
+    ...[1, 2, 3].map((index) => node(`n${index}`, index)),
+    ...['kube-system', 'store', 'edge'].map((name) => object('v1', 'Namespace', name, {})),
+    ...platforms[platform],
+    ...deployment(coreDns),
+    ...deployment(till),
+    ...deployment(proxy, { spec: { containers: [container] } }).slice(0, 2),
+    ...(spec === undefined ? [] : [object('v1', 'Service', 'edge/proxy', service)]),
+    object('networking.k8s.io/v1', 'IngressClass', 'nginx', { spec: { controller: 'k8s.io/ingress-nginx' } }),
+    object('networking.k8s.io/v1', 'Ingress', 'store/till', {
+      spec: { ingressClassName: 'nginx', rules: [rule] },
+      status,
+    }),
+    ...policies,
+  ]
+  const text = JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
+  return parseInputs({ manifests: [{ name: 'cluster.json', text }] })
+}
+
+type Context = ReturnType<typeof contextOf>
+
+const explain = (context: Context, source?: string) =>
+  answerQuestion(context, parseQuestion(context, { source, to: url })).answer
+
+function severityOfCheck(context: Context): string | undefined {
+  return runWithProgress(checkCluster(context)).findings.find((problem) =>
+    [problem, ...problem.related].some(({ code }) => code === 'check.proxy-blocked'),
+  )?.severity
+}
+
+describe.each(Object.keys(platforms) as Platform[])('%s', (platform) => {
+  test.each(Object.entries(entrances))('%s', (_name, entrance) => {
+    for (const [rule, policies] of Object.entries(rules)) {
+      const context = contextOf(platform, entrance, policies)
+      const pathsOf = (source: string) => entrance.addresses.map((to) => queryPath(context, { source, to }).status)
+      const ofAnyone = pathsOf(outsideClient)
+      // The last address is in the subnet of the nodes, and belongs to none.
+      const ofAll = [ofAnyone, pathsOf('81.2.69.9'), pathsOf('172.20.0.77')]
+      const closedWays = entrance.addresses.filter((_to, at) => ofAll.every((one) => one[at] === 'failed'))
+      const [status, severity] =
+        closedWays.length === entrance.addresses.length
+          ? ['failed', 'error']
+          : closedWays.length > 0
+            ? ['unknown', rule === 'nobody' ? 'error' : 'warning']
+            : [
+                ofAnyone.includes('failed')
+                  ? 'warning'
+                  : ofAnyone.includes('unknown') && rule !== 'no policy'
+                    ? 'unknown'
+                    : 'ok',
+                undefined,
+              ]
+      const found = { status: explain(context).status, severity: severityOfCheck(context) }
+      expect
+        .soft({ rule, ...found })
+        .toEqual({ rule, status: rule === 'nobody' && closedWays.length > 0 ? 'failed' : status, severity })
+      const ofUrl = explain(context, outsideClient).status
+      if (closedWays.length === entrance.addresses.length) expect.soft([rule, ofUrl]).toEqual([rule, 'failed'])
+      if (ofAnyone.every((one) => one === 'ok')) expect.soft([rule, ofUrl]).toEqual([rule, 'ok'])
+      if (ofAnyone.includes('failed')) expect.soft([rule, ofUrl]).not.toEqual([rule, 'ok'])
+    }
+  })
+})
+
+describe('a controller that admits the pods of every namespace', () => {
+  const closed = (entrance: Entrance) => contextOf('Calico with iptables', entrance, rules['every namespace'])
+
+  test('fails a URL at the controller, and names the policy', () => {
+    const [cause] = explain(closed(entrances['a local load balancer'])).causes
+    expect(cause).toMatchObject({
+      stage: 'controller',
+      finding: { message: expect.stringContaining('edge/proxy isolates') },
+    })
+  })
+
+  test('serves that URL to a pod', () => {
+    expect(explain(closed(entrances['a local load balancer']), 'store/till').status).toBe('ok')
+  })
+
+  test('is a doubt behind a load balancer without an IP address', () => {
+    const context = closed({ spec: { type: 'LoadBalancer' }, ingress: { hostname: 'lb.example.net' }, addresses: [] })
+    expect([explain(context).status, severityOfCheck(context)]).toEqual(['unknown', 'warning'])
+  })
+})
