@@ -45,6 +45,8 @@ export type ReadOptions = {
   readonly alsoRead?: string | undefined
   /** Receives the logs that the input has. Without it, they are not read. */
   readonly savedLogs?: SavedLog[] | undefined
+  /** Renders a kustomization without a listed manifest that does not exist, such as a Secret that is kept out of Git. */
+  readonly omitsAbsentFiles?: boolean | undefined
   readonly parse?: typeof parseManifestText
   readonly build?: typeof buildCluster
   /** Reads the files of a source tree. Without it, each use of a file reads it again. */

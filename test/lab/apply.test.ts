@@ -188,7 +188,7 @@ describeLab('policy apply on an API server', () => {
     await expectApplied([api, deny], '--adopt')
   })
 
-  test('an import takes the policies of kubectl, leaves that of Helm, and its apply changes no access', async () => {
+  test('an import takes the policies of kubectl, leaves that of Helm, and its apply replaces them', async () => {
     const ofHelm = withMetadata(networkPolicy('chart', admitting('web', 'db')), {
       labels: { 'app.kubernetes.io/managed-by': 'Helm' },
       annotations: { 'meta.helm.sh/release-name': 'chart', 'meta.helm.sh/release-namespace': 'shop' },
@@ -207,9 +207,8 @@ describeLab('policy apply on an API server', () => {
     expect(JSON.parse(plan.out), plan.all).toMatchObject({ opens: { count: 0 }, closes: { count: 0 }, refusals: [] })
     const applied = await run('policy apply imported --yes --wait 0s')
     expect(applied.status, applied.all).toBe(0)
-    await lab.kubectl(['-n', 'shop', 'delete', 'networkpolicy', 'api', 'db', 'deny', '--ignore-not-found'])
     expect(accessOf(await settle())).toEqual(before)
-    expect(await appliedNames()).toContain('chart')
+    expect((await appliedNames()).filter((name) => /^(?:api|db|deny|chart)$/.test(name))).toEqual(['chart'])
     expect((await run('policy apply imported --dry-run')).status).toBe(0)
   })
 

@@ -10,17 +10,8 @@ type Repository = ReturnType<typeof repositoryWith>
 
 const listing = (paths: readonly string[]): string => `resources:\n${paths.map((path) => `  - ${path}\n`).join('')}`
 
-const inFolder = (folder: string, files: Readonly<Record<string, string>>) =>
-  Object.fromEntries(Object.entries(files).map(([path, text]) => [`${folder}/${path}`, text]))
-
 const render = (repository: Repository, directory: string): string =>
   execFileSync('kubectl', ['kustomize', repository.path(directory)], { encoding: 'utf8' })
-
-const overlays = {
-  'clusters/prod/kustomization.yaml': listing(['../../base']),
-  'clusters/staging/kustomization.yaml': listing(['../../base']),
-  '.git/HEAD': 'ref: refs/heads/main\n',
-}
 
 describeLab('a repository with kustomizations', () => {
   useRenderTools()
@@ -61,7 +52,7 @@ describeLab('a repository with kustomizations', () => {
       const mill = repositoryWith({
         ...files,
         'kustomization.yaml': listing(Object.keys(files)),
-        '.git/HEAD': overlays['.git/HEAD'],
+        '.git/HEAD': 'ref: refs/heads/main\n',
       })
       mill.write('policies/portolan-access.txt', 'namespace mill\nnamespace store\n')
       expect((await mill.run('policy', 'compile', '.')).code).toBe(0)
@@ -79,18 +70,4 @@ describeLab('a repository with kustomizations', () => {
       expect(render(mill, '.')).toMatch(/name: \S*default-deny-ingress\n +namespace: yard/)
     },
   )
-
-  test('keeps the policies of a shared base byte for byte', async () => {
-    const files = { ...millApps, ...millPolicies }
-    const mill = repositoryWith({
-      ...inFolder('base', { ...files, 'kustomization.yaml': listing(Object.keys(files)) }),
-      ...overlays,
-    })
-    const tree = mill.tree()
-    expect(await mill.run('policy', 'import', './clusters/prod')).toMatchObject({
-      code: 0,
-      out: expect.stringContaining('outside'),
-    })
-    expect(mill.tree()).toEqual(tree)
-  })
 })

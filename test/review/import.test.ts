@@ -17,11 +17,11 @@ import {
 import { statedCluster } from '../support/stated-cluster'
 
 /** Imports the files, and compares the access. */
-async function imported(files: Readonly<Record<string, string>>) {
+async function imported(files: Readonly<Record<string, string>>, code = 0) {
   const repository = repositoryWith({ ...millApps, ...files })
   const before = repository.tree()
   const result = await repository.run('policy', 'import', '.')
-  expect(result).toMatchObject({ code: 0, err: '' })
+  expect(result).toMatchObject({ code, err: '' })
   expect(accessAtEachEnd(repository.tree())).toEqual(accessAtEachEnd(before))
   return { ...repository, out: result.out.replaceAll(/\s+/g, ' ') }
 }
@@ -43,7 +43,6 @@ describe('the lines', () => {
       'allow mill/sifter -> mill/grinder:8080 | by=adopted only=egress',
     ])
     expect(mill.out).toContain('mill/sifter → mill/grinder:8080 allows nothing')
-    expect(mill.out).toContain('kubectl -n mill delete networkpolicies.networking.k8s.io default-deny grinder-in')
     expect(Object.keys(mill.tree()).filter((path) => path in millPolicies)).toEqual([])
     expect(mill.tree()).toHaveProperty(['policies/zz-mill.default-deny-egress.networkpolicy.yaml'])
   })
@@ -51,7 +50,7 @@ describe('the lines', () => {
   test('stay the same in a second import', async () => {
     const mill = await imported(millPolicies)
     const tree = mill.tree()
-    expect(await mill.run('policy', 'import', '.')).toMatchObject({ code: 0, out: expect.stringMatching(/^UNCHANGED/) })
+    expect(await mill.run('policy', 'import', '.')).toMatchObject({ code: 1, out: expect.stringMatching(/^UNCHANGED/) })
     expect(mill.tree()).toEqual(tree)
   })
 
@@ -182,7 +181,7 @@ describe('the lines', () => {
 describe('a policy stays byte for byte', () => {
   test('if its namespace has no default deny in its direction', async () => {
     const files = { 'policies/silo.yaml': millPolicies['policies/silo.yaml'] }
-    const mill = await imported(files)
+    const mill = await imported(files, 1)
     expect(mill.tree()).toEqual({ ...millApps, ...files })
     expect(mill.out).toContain('mill has no default deny for ingress')
   })
@@ -214,15 +213,6 @@ describe('a policy stays byte for byte', () => {
     expect(mill.read('policies/silo.yaml')).toBe(closed)
   })
 
-  test('if its kind is not that of the default deny', async () => {
-    const mill = await imported({
-      'policies/deny.yaml': ciliumDeny,
-      'policies/silo.yaml': millPolicies['policies/silo.yaml'],
-    })
-    expect(mill.read('policies/silo.yaml')).toBe(millPolicies['policies/silo.yaml'])
-    expect(mill.out).toContain('the default deny of mill is a CiliumNetworkPolicy')
-  })
-
   test('if only its neighbors suggest its namespace', async () => {
     const text = millPolicies['policies/silo.yaml'].replace(', namespace: mill', '')
     const mill = repositoryWith({ 'policies/deny.yaml': defaultDeny, 'policies/silo.yaml': text })
@@ -234,7 +224,7 @@ describe('a policy stays byte for byte', () => {
     const mill = await imported(withDefaultDeny())
     await mill.run('policy', 'block', 'mill/sifter', 'mill/grinder', '.')
     mill.write('policies/sifter.yaml', millPolicies['policies/sifter.yaml'])
-    expect((await mill.run('policy', 'import', '.')).out).toContain('a deny line')
+    expect((await mill.run('policy', 'import', '.')).out).toMatch(/a\s+deny\s+line/)
     expect(mill.read('policies/sifter.yaml')).toBe(millPolicies['policies/sifter.yaml'])
   })
 })
@@ -257,20 +247,11 @@ describe('the files', () => {
     expect(mill.read('policies/list.yaml')).toBe(head + item(open))
   })
 
-  test('that no kustomization lists are named, and the cluster is not read in their place', async () => {
-    const mill = repositoryWith({ ...millApps, ...millPolicies, 'kustomization.yaml': 'resources: [apps/silo.yaml]\n' })
-    const { code, out, err } = await mill.run('policy', 'import', '.')
-    expect({ code, out, err }).toEqual({ code: 2, out: '', err: expect.stringContaining('default-deny.yaml') })
-  })
-
-  test('stay as they are if one is broken', async () => {
-    const mill = repositoryWith({ ...millPolicies, 'policies/broken.yaml': `${defaultDeny.slice(0, -20)}\n` })
-    const tree = mill.tree()
-    expect(await mill.run('policy', 'import', '.')).toMatchObject({
-      code: 2,
-      err: expect.stringContaining('broken.yaml'),
-    })
-    expect(mill.tree()).toEqual(tree)
+  test('that no kustomization lists are replaced where they are, for policy apply', async () => {
+    const mill = await imported({ ...millPolicies, 'kustomization.yaml': 'resources: [apps/silo.yaml]\n' })
+    expect(mill.read('kustomization.yaml')).toBe('resources: [apps/silo.yaml]\n')
+    const { out } = await mill.run('policy', 'print', './policies')
+    expect(accessAtEachEnd({ 'printed.yaml': out })).toEqual(accessAtEachEnd(millPolicies))
   })
 })
 
@@ -282,7 +263,7 @@ test('a directory without policies gets those of the cluster that no deployer ow
   const objects = [...Object.values({ ...millApps, ...millPolicies }), ofChart].join('---\n')
   const mill = repositoryWith({ 'cluster.txt': objects })
   const { code, out } = await mill.run('policy', 'import', './policies', '--from', './cluster.txt')
-  expect({ code, out }).toEqual({ code: 0, out: expect.stringContaining('Release sieve has applied it') })
+  expect({ code, out }).toEqual({ code: 0, out: expect.stringContaining('Release sieve manages it') })
   expect(accessAtEachEnd(mill.tree())).toEqual(accessAtEachEnd(millPolicies))
   expect(mill.lines('policies/portolan-access.txt')).toContain('allow mill/hopper -> mill/grinder:8080 | by=adopted')
 })

@@ -6,7 +6,8 @@ import { shellCommand } from '#base/shell-command'
 import { escapeControlCharacters, pluralize } from '#base/text'
 import { isDirectory } from '#sources/optional-files'
 import { listRepositoryAround } from '#sources/policies/cluster/find-cluster'
-import { type Migration, planMigration, writeMigration } from '#sources/policies/migrate/plan-migration'
+import { type Migration, planMigration } from '#sources/policies/migrate/plan-migration'
+import { writeDraft } from '#sources/policies/move/draft'
 import type { ReadOptions } from '#sources/read-text'
 import { dirname } from '#system/paths'
 import type { ExitCode } from '../command'
@@ -29,7 +30,7 @@ export async function runMigrate(io: Io, directory: string, { dryRun, ...reading
     return 0
   }
   print([...describeMigration(migration), ''])
-  if (!dryRun) writeMigration(migration)
+  if (!dryRun) writeDraft(migration.edits)
   print(
     dryRun
       ? ['OK       Each deployer would keep its policies. Nothing was written.']

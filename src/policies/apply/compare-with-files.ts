@@ -23,6 +23,7 @@ import {
 } from './ownership'
 import { effectOf } from './policy-effect'
 import { hasRulesOf, type PolicyObject } from './policy-object'
+import type { ReplacedPolicy } from './replaced-policies'
 
 /** `policy print` splits a policy that is too large for kubectl. Each further part has the name of the whole in this annotation. */
 export const partAnnotation = 'portolan.dev/part-of'
@@ -33,6 +34,8 @@ export type DirectoryPolicies = {
   readonly aliases: readonly string[]
   /** The keys of the policies that the cluster's manifests have outside the directory. An apply never deletes those. */
   readonly elsewhere?: ReadonlySet<string>
+  /** The handwritten policies that an import has replaced with these files. */
+  readonly replaced?: readonly ReplacedPolicy[]
   /** In the order of `policy print`. */
   readonly files: readonly PolicyObject[]
   /** The `workload` lines of the access files. */
@@ -95,6 +98,7 @@ export function compareWithFiles(applied: readonly PolicyObject[], directory: Di
     activeDeployers: new Set(deployers.values()),
     formerOwners: new Set(files.flatMap(({ key }) => byKey.get(key)?.labels[ownerMark] ?? [])),
     compiledNamespaces: new Set(files.filter(isOfPortolan).map(({ namespace }) => namespace)),
+    awaitsDeployer: written.some(({ deployer }) => deployer !== undefined),
   }
   const others = applied
     .filter(({ key }) => !fileKeys.has(key))
@@ -182,6 +186,15 @@ type ApplyScope = DirectoryPolicies & {
   readonly formerOwners: ReadonlySet<string>
   /** The namespaces in which the files have a policy of Portolan's. Only one directory can have those. */
   readonly compiledNamespaces: ReadonlySet<string>
+  /** Set if the cluster lacks a change that only a deployer may write. */
+  readonly awaitsDeployer: boolean
+}
+
+/** True if an import has replaced this policy, and its successors exist by the end of the apply. */
+function isReplaced(policy: PolicyObject, deployer: string | undefined, scope: ApplyScope): boolean {
+  const { replaced = [], compiledNamespaces, awaitsDeployer } = scope
+  const isNamed = replaced.some((one) => one.key === policy.key && (deployer ?? one.deployer) === one.deployer)
+  return isNamed && !awaitsDeployer && compiledNamespaces.has(policy.namespace)
 }
 
 /** True if the owner of a policy was probably this directory under another name, such as before a transfer of its repository. */
@@ -204,6 +217,7 @@ function fateOf(policy: PolicyObject, scope: ApplyScope): AppliedFate {
   const isOwnDenial = enforcedPatternOf(policy) !== undefined || (isOfBridge(policy) && effectOf(policy) === 'denies')
   if (scope.hasOnlyDenyPolicies && !isOwnDenial) return 'stays'
   const deployer = (isOfBridge(policy) ? markedDeployerOf : deployerOf)(policy)
+  if (isInDirectory && (isOwn || !(ownerMark in labels)) && isReplaced(policy, deployer, scope)) return 'deleted'
   // Someone has edited it with another tool, or has moved it there. Only the user knows which.
   if (isOwn && isInDirectory && deployer !== undefined && markedDeployerOf(policy) === undefined)
     return scope.adopts ? 'deleted' : 'stray'

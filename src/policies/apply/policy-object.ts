@@ -33,20 +33,16 @@ export function policyObjectsOf(
   const entries = new Map<string, ClusterEntry>()
   for (const map of policyKinds)
     for (const [key, policy] of policiesOf(cluster, map)) entries.set(nameOfPolicy(policy), { map, key, policy })
-  return manifests.map(fromCalicoStorage).map((manifest) => {
-    const { namespace = '', name } = refOfManifest(manifest)
-    const { labels, annotations } = recordOf(manifest.value.metadata)
-    const key = keyOfObject(manifest)
-    return {
-      key,
-      namespace,
-      name,
-      labels: recordOf(labels) as Labels,
-      annotations: recordOf(annotations) as Labels,
-      manifest,
-      parsed: entries.get(key),
-    }
-  })
+  return manifests
+    .map(fromCalicoStorage)
+    .map((manifest) => policyObjectOf(manifest, entries.get(keyOfObject(manifest))))
+}
+
+export function policyObjectOf(manifest: RawObject, parsed?: ClusterEntry): PolicyObject {
+  const { namespace = '', name } = refOfManifest(manifest)
+  const { labels, annotations } = recordOf(manifest.value.metadata)
+  const marks = { labels: recordOf(labels) as Labels, annotations: recordOf(annotations) as Labels }
+  return { key: keyOfObject(manifest), namespace, name, ...marks, manifest, parsed }
 }
 
 /** Returns the cluster after some policies have been deleted, and others written. */

@@ -95,12 +95,17 @@ type SideRules = {
   readonly contains: (rules: readonly WrittenRule[]) => boolean
 }
 
-const rulesOfSides = memoize(({ base, head, before, after }: Change) => ({
-  base: rulesOfSide(base, before.lasting),
-  head: rulesOfSide(head, after.lasting),
-}))
+const rulesOfSides = memoize(({ base, head, before, after }: Change) => {
+  // Only a cluster that already has a policy of Cilium is known to enforce both kinds.
+  const mixesKinds = before.lasting.context.cluster.ciliumPolicies.size > 0
+  return { base: rulesOfSide(base, before.lasting, mixesKinds), head: rulesOfSide(head, after.lasting, mixesKinds) }
+})
 
-function rulesOfSide({ workspace }: ChangeSide, { context, policyIndex }: ClusterAssessment): SideRules {
+function rulesOfSide(
+  { workspace }: ChangeSide,
+  { context, policyIndex }: ClusterAssessment,
+  mixesKinds: boolean,
+): SideRules {
   const byNamespace = new Map<string, ReadonlyMap<string, EditablePolicy>>()
   const policiesIn = (namespace: string): ReadonlyMap<string, EditablePolicy> =>
     getOrAdd(byNamespace, namespace, () => {
@@ -131,7 +136,9 @@ function rulesOfSide({ workspace }: ChangeSide, { context, policyIndex }: Cluste
       const { kind, namespace = '' } = first.source.policy
       const compare = getOrAdd(comparisons, `${kind} ${namespace}`, () =>
         comparisonFor({ seesClusterIps: policyIndex.semantics.view?.seesClusterIps })(
-          [...policiesIn(namespace).values()].filter(({ meta }) => meta.kind === kind).flatMap(rulesOfPolicy),
+          [...policiesIn(namespace).values()]
+            .filter(({ meta }) => mixesKinds || meta.kind === kind)
+            .flatMap(rulesOfPolicy),
         ),
       )
       return compare(rules).length === 0

@@ -7,7 +7,7 @@ import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
 import { directoryNamesOf, portableNameOf } from '#base/portable-name'
 import { joinWithLimit } from '#base/text'
-import { badRequest, QueryError } from '#diagnosis/context/query-error'
+import { badRequest } from '#diagnosis/context/query-error'
 import { parseManifestText } from '#objects/manifests/parse-text'
 import { parseDocument } from '#objects/manifests/text/parse-document'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
@@ -32,16 +32,6 @@ export type DirectoryListing = {
   readonly templated: readonly string[]
   readonly home: Home
   readonly doubts: readonly string[]
-}
-
-/** A command without `-n` can print `problem` alone. */
-export class NamespaceNeeded extends QueryError {
-  readonly problem: string
-  constructor(place: string) {
-    const problem = `${place}: the policy has no namespace; add metadata.namespace`
-    super('usage.bad-argument', `${problem}, or use -n`)
-    this.problem = problem
-  }
 }
 
 /** The policies of one subdirectory. `byNamespace` has those that name none under undefined. */
@@ -93,7 +83,10 @@ export function listPlainDirectory(
     for (const [named, objects] of folder.byNamespace) {
       const place = forced ?? named ?? usualNamespaceOf(folder)
       const unplaced = place === undefined && folder.path === '' && objects.find((one) => !isClusterWide(one))
-      if (unplaced) throw new NamespaceNeeded(root + printOrigin(unplaced.origin))
+      if (unplaced)
+        throw badRequest(
+          `${root}${printOrigin(unplaced.origin)}: the policy has no namespace; add metadata.namespace, or use -n`,
+        )
       const wide = named === undefined ? objects.filter(isClusterWide) : []
       const isWanted = place === namespace || (place !== undefined && scope === 'all')
       for (const object of isWanted ? objects : wide) policies.push(inNamespace(object, place ?? ''))

@@ -1,7 +1,7 @@
 /** The policies that a set of files deploys: as a repository renders them, or else as kubectl applies a directory. */
 
 import { isMap, isSeq, LineCounter, type Node } from 'yaml'
-import { type Finding, type ObjectRef, printOrigin, printRef } from '#base/finding'
+import { type Finding, type ObjectRef, type Origin, printOrigin, printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { recordOf } from '#base/json'
 import { memoize, once } from '#base/memoize'
@@ -150,7 +150,15 @@ export function findPolicyPlace(
   { manifests }: ParsedFiles,
   policy: ObjectRef,
 ): PolicyPlace | undefined {
-  const { file = '', line = 1 } = manifests.get(printRef(policy))?.origin ?? {}
+  return findPlaceAt(files, manifests.get(printRef(policy))?.origin, policy)
+}
+
+export function findPlaceAt(
+  files: PolicyFiles,
+  origin: Origin | undefined,
+  policy: ObjectRef,
+): PolicyPlace | undefined {
+  const { file = '', line = 1 } = origin ?? {}
   const outline = files.has(file) ? outlineOf(files, file) : []
   const document = outline.findIndex(({ lastLine }) => lastLine >= line)
   if (document < 0) return undefined

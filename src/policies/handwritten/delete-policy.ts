@@ -2,12 +2,12 @@
 
 import { isMap, isSeq } from 'yaml'
 import type { ObjectRef } from '#base/finding'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import { findNode, parseNode, removeItem } from '#policies/files/edit-yaml'
 import { splitDocuments } from '#policies/files/parse-policies'
-import { findPolicyPlace } from '#policies/files/policy-files'
-import { deletedFile } from '#policies/files/policy-manifest'
+import { findPlaceAt, findPolicyPlace, type PolicyPlace } from '#policies/files/policy-files'
+import { deletedFile, refOfManifest } from '#policies/files/policy-manifest'
 import type { Edits } from '#policies/reconcile/edit-policy'
-import { editPolicy } from '#policies/reconcile/edit-policy'
 import { unlist } from '#policies/reconcile/list-in-kustomization'
 import type { PolicyFolder } from '#policies/reconcile/target'
 
@@ -15,20 +15,37 @@ import type { PolicyFolder } from '#policies/reconcile/target'
 export function deletePolicy(folder: PolicyFolder, policy: ObjectRef, edits: Edits): boolean {
   const place = findPolicyPlace(folder.files, folder.parsed, policy)
   if (place === undefined) return false
-  if (!editPolicy(folder, edits, policy, (text, root) => (root.length === 0 ? '' : withoutItem(text, policy))))
-    return false
-  const documents = edits.get(place.file) ?? []
-  if (documents.some(hasObject)) {
-    const stored = splitDocuments(folder.files.get(place.file) ?? '')
-    const [first = 0] = headingsOf(stored, place.document)
-    edits.set(
-      place.file,
-      documents.map((text, at) => (first <= at && at < place.document ? '' : text)),
-    )
-    return true
+  const stored = splitDocuments(folder.files.get(place.file) ?? '')
+  const documents = withoutPolicy(edits.get(place.file) ?? stored, stored, place, policy)
+  if (documents === undefined) return false
+  const isEmpty = !documents.some(hasObject)
+  edits.set(place.file, isEmpty ? [deletedFile] : [...documents])
+  return !isEmpty || unlist(folder, place.file, edits)
+}
+
+/** Returns the text of a file without some of its policies, or undefined if one cannot be taken out. */
+export function withoutPolicies(text: string, policies: readonly RawObject[]): string | undefined {
+  const stored = splitDocuments(text)
+  const files = new Map(policies.map(({ origin }) => [origin.file, text]))
+  let documents: readonly string[] | undefined = stored
+  for (const policy of policies) {
+    const place = findPlaceAt(files, policy.origin, refOfManifest(policy))
+    documents = place && documents && withoutPolicy(documents, stored, place, refOfManifest(policy))
   }
-  edits.set(place.file, [deletedFile])
-  return unlist(folder, place.file, edits)
+  return documents?.some(hasObject) === false ? deletedFile : documents?.join('')
+}
+
+/** The comments above the policy go with it. `stored` are the documents before any edit. */
+function withoutPolicy(
+  documents: readonly string[],
+  stored: readonly string[],
+  { document, root }: PolicyPlace,
+  policy: ObjectRef,
+): readonly string[] | undefined {
+  const rest = root.length === 0 ? '' : withoutItem(documents[document] ?? '', policy)
+  if (rest === undefined) return undefined
+  const [first = 0] = headingsOf(stored, document)
+  return documents.with(document, rest).map((text, at) => (first <= at && at < document ? '' : text))
 }
 
 /** Returns the numbers of a document, and of those with only comments directly above it. */

@@ -5,6 +5,7 @@ import { directions, podsIn } from '#policies/access/access'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { subjectOfPolicy } from '#policies/access/access-of'
 import { containsEnd } from '#policies/access/beyond'
+import { selectsAllPods } from '#policies/files/policy-manifest'
 import { rulesOfPolicy } from '#policies/reconcile/own-policies'
 import { kindOfRule } from '#policies/reconcile/policy-kinds'
 import { isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
@@ -31,38 +32,29 @@ export type ChosenPolicies = {
   readonly staying: readonly StayingPolicy[]
 }
 
-/** If both kinds have a default deny, the one with more policies is imported. */
-export function choosePolicies(namespace: FoundNamespace): ChosenPolicies {
-  const { found, stored } = namespace
-  const denying = policyKindChoices.filter((kind) =>
-    directions.some((direction) => hasDefaultDeny(found, kind, direction)),
-  )
-  const [first = 'networkpolicy', second] = stored?.kind === undefined ? denying : [stored.kind]
-  const [chosen, other] = [chooseOfKind(namespace, first), second && chooseOfKind(namespace, second)]
-  return other !== undefined && other.imported.length > chosen.imported.length ? other : chosen
-}
-
-function chooseOfKind({ name, found, stored, platform }: FoundNamespace, kind: PolicyKind): ChosenPolicies {
+/** Cilium enforces both kinds together, so a default deny of either closes the namespace for the rules of both. */
+export function choosePolicies({ name, found, stored, platform }: FoundNamespace): ChosenPolicies {
+  const kind = stored?.kind ?? usualKindOf(found)
   const isClosed = (direction: Direction): boolean =>
-    stored?.[direction] === 'closed' || hasDefaultDeny(found, kind, direction)
+    stored?.[direction] === 'closed' || hasDefaultDeny(found, direction)
+  const unread = found.find(({ isValid, manifest }) => !isValid && selectsAllPods(manifest))?.place
   const reasonOf = ({ obstacle, parsed, manifest }: FoundPolicy): StayReason | undefined => {
     if (obstacle !== undefined) return obstacle
-    if (parsed === undefined || !policyKindChoices.some((one) => hasKind(parsed, one)))
-      return { kind: 'unsupported-kind' }
-    const path = findUnsupportedField(manifest, parsed)
-    if (path !== undefined) return { kind: 'field', path }
-    if (!hasKind(parsed, kind) && directions.some(isClosed)) return { kind: 'other-kind', usual: kindNames[kind] }
+    if (parsed === undefined || !hasLinesKind(parsed)) return { kind: 'unsupported-kind' }
     const direction = isolatedDirectionsOf(parsed).find((one) => !isClosed(one))
     if (direction !== undefined || !directions.some(isClosed))
-      return { kind: 'no-default-deny', direction: direction ?? 'ingress' }
-    // A range of ports that this plugin ignores would start to work in a policy of another kind.
-    const moved = rulesOfPolicy(parsed).find((rule) => kindOfRule({ kind, platform }, rule) !== kind)
+      return { kind: 'no-default-deny', direction: direction ?? 'ingress', unread }
+    const path = findUnsupportedField(manifest, parsed, kind === 'ciliumnetworkpolicy')
+    if (path !== undefined) return { kind: 'field', path }
+    // A range of ports that this plugin ignores would start to work in a policy of Cilium's kind.
+    const standard = hasKind(parsed, 'networkpolicy') ? rulesOfPolicy(parsed) : []
+    const moved = standard.find((rule) => kindOfRule({ kind: 'networkpolicy', platform }, rule) !== 'networkpolicy')
     return moved && { kind: 'field', path: moved.source.portPath }
   }
   const judged = found.map((policy) => ({ ...policy, obstacle: reasonOf(policy) }))
   const imported = judged.filter((policy): policy is ImportedPolicy => policy.obstacle === undefined)
   const stateOf = (direction: Direction): DirectionState => {
-    if (stored?.[direction] === 'closed' || hasDefaultDeny(imported, kind, direction)) return 'closed'
+    if (stored?.[direction] === 'closed' || hasDefaultDeny(imported, direction)) return 'closed'
     if (stored !== undefined && (deniesByDefault(stored, direction) || !isClosed(direction))) return stored[direction]
     return isClosed(direction) ? 'handwritten' : 'pending'
   }
@@ -73,10 +65,20 @@ function chooseOfKind({ name, found, stored, platform }: FoundNamespace, kind: P
   }
 }
 
+/** Returns the kind of the default deny. If both kinds have one, it is that of most policies. */
+function usualKindOf(found: readonly FoundPolicy[]): PolicyKind {
+  const ofKinds = policyKindChoices.map((kind) => ({
+    kind,
+    policies: found.filter(({ parsed }) => parsed !== undefined && hasKind(parsed, kind)),
+  }))
+  const denying = ofKinds.filter(({ policies }) => directions.some((direction) => hasDefaultDeny(policies, direction)))
+  return denying.toSorted((a, b) => b.policies.length - a.policies.length)[0]?.kind ?? 'networkpolicy'
+}
+
 /** Any policy for all pods is a default deny, unless its namespace is only a guess. */
-function hasDefaultDeny(policies: readonly FoundPolicy[], kind: PolicyKind, direction: Direction): boolean {
+function hasDefaultDeny(policies: readonly FoundPolicy[], direction: Direction): boolean {
   return policies.some(({ parsed, obstacle }) => {
-    if (parsed === undefined || !hasKind(parsed, kind) || obstacle?.kind === 'no-namespace') return false
+    if (parsed === undefined || !hasLinesKind(parsed) || obstacle?.kind === 'no-namespace') return false
     const subject = subjectOfPolicy(parsed)
     return (
       subject !== undefined &&
@@ -88,4 +90,8 @@ function hasDefaultDeny(policies: readonly FoundPolicy[], kind: PolicyKind, dire
 
 function hasKind({ meta }: EditablePolicy, kind: PolicyKind): boolean {
   return meta.kind === kindNames[kind]
+}
+
+function hasLinesKind(policy: EditablePolicy): boolean {
+  return policyKindChoices.some((kind) => hasKind(policy, kind))
 }

@@ -1,15 +1,12 @@
 /** `policy import`: replaces handwritten policies with lines and compiled policies, and changes no access. */
 
-import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { invariant } from '#base/invariant'
 import { badRequest } from '#diagnosis/context/query-error'
-import { refOf } from '#objects/model/meta'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { isOfPortolan } from '#policies/access/access-of'
-import { keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
-import { deletePolicy } from '#policies/handwritten/delete-policy'
+import { isGenerated, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import type { Edited } from '#policies/reconcile/edit-workspace'
-import { editPolicies } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
 import { compiledNamespaceOf, compiledNamespacesOf } from '#policies/reconcile/target-of-files'
 import { compileSource } from '#policies/source/compile-source'
@@ -34,9 +31,12 @@ import { proveEqual } from './prove-equal'
 
 export type ImportOutcome = { readonly report: ImportReport; readonly edited: Edited }
 
-/** `found` are the policies of the files, or of a cluster. It throws a `QueryError` if the access would change. */
+/**
+ * `found` are the policies of the files, or of a cluster. `given` has only Portolan's, each namespace with its rendering.
+ * It throws a `QueryError` if the access would change.
+ */
 export function importPolicies(given: Workspace, found: readonly FoundPolicy[], setting: LinesSetting): ImportOutcome {
-  const converted = compiledWorkspaceOf(given, setting)
+  const converted = compiledWorkspaceOf(withHandwritten(given, found), setting)
   const cluster = knownClusterOf(setting, converted)
   const planned = planNamespaces(converted, found, cluster)
   const [first] = planned.filter(({ imported }) => imported.length > 0)
@@ -48,18 +48,26 @@ export function importPolicies(given: Workspace, found: readonly FoundPolicy[], 
 
   const compare = comparisonFor(first.platform)
   const { files, unmatched } = planLines(converted, planned, { cluster, compare })
-  const compiled = compileSource(withStoredFiles(converted, files), setting)
+  const compiled = compileSource(
+    withStoredFiles(
+      withHandwritten(
+        converted,
+        planned.flatMap((one) => one.staying),
+      ),
+      files,
+    ),
+    setting,
+  )
   // The compiler writes no rule that violates a guarantee.
   const isRefused = compiled.report.conflicts.some((one) => one.kind === 'guarantee' && one.policy === undefined)
   if (isRefused) return unchanged(compiled.report)
-  const workspace = withoutImported(compiled.edited.workspace, planned)
+  const { workspace } = compiled.edited
   const policiesOf = (own: readonly FoundPolicy[]): readonly EditablePolicy[] =>
     own.flatMap(({ parsed }) => parsed ?? [])
   const staying = policiesOf(planned.flatMap((one) => one.staying))
   const imported = policiesOf(planned.flatMap((one) => one.imported))
-  const importedKeys = new Set(imported.map(keyOfPolicy))
   const before = [...allPoliciesOf(converted).filter(({ meta }) => isOfPortolan(meta)), ...imported]
-  const after = allPoliciesOf(workspace).filter((one) => isOfPortolan(one.meta) || importedKeys.has(keyOfPolicy(one)))
+  const after = allPoliciesOf(workspace).filter(({ meta }) => isOfPortolan(meta))
   const differences = proveEqual({ before, after, staying }, compare)
   if (differences.length > 0) return importPolicies(given, withoutDenied(converted, found, differences), setting)
   const report = reportOf(verdictOf(setting, workspace, { kind: 'directory' }), warningsOfWrite(given, workspace))
@@ -68,8 +76,6 @@ export function importPolicies(given: Workspace, found: readonly FoundPolicy[], 
     edited: editedSince(given, workspace),
   }
 }
-
-const keyOfPolicy = ({ meta }: EditablePolicy): string => printRef(refOf(meta))
 
 function allPoliciesOf(workspace: Workspace): readonly EditablePolicy[] {
   return [...workspace.keys()].flatMap((namespace) => policiesInFiles(workspace, namespace))
@@ -99,14 +105,24 @@ function withCilium(platform: PlatformLine, hasCilium: boolean): PlatformLine {
     : platform
 }
 
-function withoutImported(workspace: Workspace, planned: readonly PlannedNamespace[]): Workspace {
-  const inFiles = planned.flatMap(({ imported }) => imported).filter(({ place }) => place !== undefined)
-  const byNamespace = groupBy(inFiles, ({ parsed }) => parsed.meta.namespace)
-  return editPolicies(workspace, byNamespace.keys(), (folder, edits) => {
-    for (const { parsed, place } of byNamespace.get(folder.namespace) ?? [])
-      if (!deletePolicy(folder, refOf(parsed.meta), edits))
-        throw badRequest(`no file was changed, because ${keyOfPolicy(parsed)} cannot be deleted from ${place}`)
-  })
+/** Returns the workspace in which each namespace has these policies beside Portolan's. No command may edit them. */
+function withHandwritten(workspace: Workspace, found: readonly FoundPolicy[]): Workspace {
+  const valid = new Map(found.flatMap(({ manifest, isValid }) => (isValid ? [[keyOfObject(manifest), manifest]] : [])))
+  return new Map(
+    [...workspace].map(([namespace, input]) => {
+      const { rendering, files } = input
+      invariant(rendering !== undefined && 'policies' in rendering, `${namespace} has a rendering`)
+      const generated = rendering.policies.filter(({ object }) => isGenerated(object))
+      const others = [...valid.values()]
+        .filter((object) => (namespaceOf(object) ?? namespace) === namespace)
+        .map((object) => ({ object, lock: 'the import leaves it as it is' }))
+      // The parsed policies are remembered by the map of their files.
+      return [
+        namespace,
+        { ...input, files: new Map(files), rendering: { ...rendering, policies: [...generated, ...others] } },
+      ]
+    }),
+  )
 }
 
 /** The compiler takes a denied connection out of a line, so that policy stays. It throws for any other difference. */

@@ -6,8 +6,10 @@ import { recordOf, recordsIn } from '#base/json'
 import { refOf } from '#objects/model/meta'
 import { directions } from '#policies/access/access'
 import { refOfManifest } from '#policies/files/policy-manifest'
+import type { ApplyPlan } from '#policies/review/apply-plan'
 import type { LinesReport } from '#policies/source/lines-report'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { accessPathOf } from '#policies/store/decisions'
 import type { Workspace } from '#policies/store/workspace'
 import { policiesInFiles, storeOf } from '#policies/store/workspace'
 import type { ChosenPolicies } from './choose-policies'
@@ -26,6 +28,26 @@ export type ImportReport = Pick<LinesReport, 'status' | 'conflicts' | 'warnings'
   readonly staying: readonly (ReportedPolicy & { readonly reason: StayReason })[]
   /** The selectors that match no workload. */
   readonly unmatched: readonly string[]
+  /** The access files that get lines. */
+  readonly accessFiles: readonly string[]
+}
+
+export type ClusterImport = ImportReport & {
+  readonly directory: string
+  /** Set if the import declares the cluster. */
+  readonly manifests: readonly string[] | undefined
+  /** The deployers whose rules another one gets. */
+  readonly moved: readonly { readonly from: string; readonly to: string }[]
+  /** The listed manifests without which the proof has rendered. */
+  readonly absentFiles: readonly string[]
+  readonly unreadFiles: readonly { readonly file: string; readonly reason: string }[]
+  readonly deployment: Pick<ApplyPlan, 'due' | 'enforce' | 'bridge'>
+}
+
+/** `undeployed` are the files with policies that no cluster of the import deploys. */
+export type ImportResult = Readonly<Record<'created' | 'edited' | 'deleted' | 'undeployed', readonly string[]>> & {
+  readonly status: LinesReport['status']
+  readonly clusters: readonly ClusterImport[]
 }
 
 type ImportChange = Pick<ImportReport, 'unmatched'> & { readonly before: Workspace; readonly after: Workspace }
@@ -46,10 +68,14 @@ export function describeImport(
   }))
   const staying = chosen
     .flatMap((one) => one.staying)
+    .filter(({ obstacle }) => obstacle.kind !== 'unselected')
     .map((found) => ({ ...describePolicy(found), reason: found.obstacle }))
   const stored = rowTextsOf(before)
   const addedLines = [...rowTextsOf(after)].filter((text) => !stored.has(text))
-  return { status, imported, staying, addedLines, unmatched, conflicts, warnings }
+  const accessFiles = ownFilesOf(storeOf(after))
+    .filter(({ path, access }) => access !== storeOf(before).get(path)?.file.access)
+    .map(({ path }) => accessPathOf(path))
+  return { status, imported, staying, addedLines, accessFiles, unmatched, conflicts, warnings }
 }
 
 function describePolicy({ manifest, place }: FoundPolicy): ReportedPolicy {
@@ -60,4 +86,20 @@ function describePolicy({ manifest, place }: FoundPolicy): ReportedPolicy {
 
 function rowTextsOf(workspace: Workspace): ReadonlySet<string> {
   return new Set(ownFilesOf(storeOf(workspace)).flatMap((file) => parseAccessOf(file).rows.map(({ text }) => text)))
+}
+
+/** The value of `-o json`. Each policy names the directory of its cluster. */
+export function dataOfImport({ clusters, created, edited, ...result }: ImportResult): object {
+  const ofAll = <Value>(pick: (cluster: ClusterImport) => readonly Value[]): readonly Value[] => clusters.flatMap(pick)
+  return {
+    ...result,
+    imported: ofAll(({ imported, directory }) => imported.map((policy) => ({ ...policy, directory }))),
+    staying: ofAll(({ staying, directory }) => staying.map((policy) => ({ ...policy, directory }))),
+    addedLines: ofAll(({ addedLines }) => addedLines),
+    unmatched: ofAll(({ unmatched }) => unmatched),
+    conflicts: ofAll(({ conflicts }) => conflicts),
+    warnings: ofAll(({ warnings }) => warnings),
+    absentFiles: ofAll(({ absentFiles }) => absentFiles),
+    written: [...created, ...edited].sort(),
+  }
 }

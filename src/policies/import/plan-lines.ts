@@ -14,7 +14,6 @@ import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf, compiledNamespacesOf, isolatedDirectionsOf } from '#policies/reconcile/target-of-files'
 import type { KnownCluster } from '#policies/source/lines-setting'
 import type { StoredFile } from '#policies/store/decision-store'
-import { rootFileOf, sharedFilesOf } from '#policies/store/decision-store'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { NamespaceLine } from '#policies/store/lines/namespace-line'
 import { dnsLinesOf } from '#policies/store/lines/namespace-line'
@@ -109,11 +108,8 @@ function isolatedPodsOf(planned: readonly PlannedNamespace[], direction: Directi
     .map((policy) => subjectOfPolicy(policy) ?? podsIn(policy.meta.namespace))
 }
 
-/** One file in the directory gets every namespace that has no file yet. A file without a namespace must stay so, because all others inherit it. */
 function fileOfNamespace(workspace: Workspace, namespace: string): StoredFile {
-  const [input, own] = [workspace.get(namespace), accessFileOf(workspace, namespace)]
-  invariant(input !== undefined && own !== undefined, `the workspace has the namespace ${namespace}`)
-  const root = rootFileOf(input)
-  const isShared = sharedFilesOf(storeOf(workspace)).some(({ path }) => path === root?.path)
-  return (own.text ?? own.access) !== undefined || root === undefined || isShared ? own : root
+  const file = accessFileOf(workspace, namespace)
+  invariant(file !== undefined, `the workspace has the namespace ${namespace}`)
+  return file
 }

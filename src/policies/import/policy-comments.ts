@@ -7,6 +7,10 @@ import type { RawObject } from '#objects/manifests/text/raw-object'
 import { directions } from '#policies/access/access'
 import type { YamlPath } from '#policies/files/edit-yaml'
 import { findNode, parseNode } from '#policies/files/edit-yaml'
+import { splitDocuments } from '#policies/files/parse-policies'
+import { findPlaceAt } from '#policies/files/policy-files'
+import { refOfManifest } from '#policies/files/policy-manifest'
+import { headingsOf } from '#policies/handwritten/delete-policy'
 
 /** `text` is one line that starts with `#`. `rulePath` is set if it is in or directly above a rule. */
 export type PolicyComment = { readonly text: string; readonly rulePath?: string | undefined }
@@ -17,8 +21,19 @@ export function descriptionsOf({ value }: RawObject): readonly PolicyComment[] {
     .flatMap((line) => (line.trim() === '' ? [] : { text: `# ${escapeControlCharacters(line.trim())}` }))
 }
 
+export function commentsInFile(text: string, policy: RawObject): readonly PolicyComment[] {
+  // The parser that keeps comments is slow.
+  if (!text.includes('#')) return []
+  const place = findPlaceAt(new Map([[policy.origin.file, text]]), policy.origin, refOfManifest(policy))
+  if (place === undefined) return []
+  const documents = splitDocuments(text)
+  return headingsOf(documents, place.document).flatMap((at) =>
+    commentsInDocument(documents[at] ?? '', at === place.document ? place.root : [], policy),
+  )
+}
+
 /** `root` is the path of the policy in the document, which is not empty in a List. */
-export function commentsInDocument(document: string, root: YamlPath, { value }: RawObject): readonly PolicyComment[] {
+function commentsInDocument(document: string, root: YamlPath, { value }: RawObject): readonly PolicyComment[] {
   const node = parseNode(document)
   const rangeAt = (path: YamlPath): readonly [start: number, end: number] => {
     const [start = 0, end = 0] = findNode(node, [...root, ...path])?.range ?? []

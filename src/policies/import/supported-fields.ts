@@ -51,8 +51,12 @@ const ciliumSpec: Shape = {
   },
 }
 
-/** Returns the path of the first field that no line can express. */
-export function findUnsupportedField({ value }: RawObject, policy: EditablePolicy): string | undefined {
+/** Returns the path of the first field that no line can express. With `becomesCilium`, the lines compile to Cilium's kind. */
+export function findUnsupportedField(
+  { value }: RawObject,
+  policy: EditablePolicy,
+  becomesCilium = false,
+): string | undefined {
   const isCilium = 'specs' in policy
   if (isCilium && value.specs !== undefined) return 'specs'
   return [
@@ -60,7 +64,7 @@ export function findUnsupportedField({ value }: RawObject, policy: EditablePolic
     ...(isCilium ? pathsWithOwnMeaning(recordOf(value.spec), policy) : []),
     ...(selectsOwnPods(policy) ? [] : ['spec.endpointSelector']),
     ...accessOf([policy]).flatMap((rule) => [
-      ...(hasWord(rule[peerSideOf(rule)], isCilium) ? [] : [rule.peerPath]),
+      ...(hasWord(rule[peerSideOf(rule)], isCilium || becomesCilium) ? [] : [rule.peerPath]),
       ...(rule.ports.every(isPrintablePort) && rule.lookups?.length !== 0 ? [] : [rule.portPath]),
     ]),
   ][0]

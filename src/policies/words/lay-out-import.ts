@@ -1,107 +1,137 @@
-/** Lays out the result of `policy import`: the new lines, the policies that stay, and how the cluster loses the old ones. */
+/** Lays out the result of `policy import`: the new lines, the changed files, the policies that stay, and the next step. */
 
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
-import type { StayReason } from '#policies/import/found-policy'
-import type { ImportReport } from '#policies/import/import-report'
+import type { ClusterImport, ImportResult } from '#policies/import/import-report'
 import type { LineWarning } from '#policies/source/lines-report'
 import { layOutEditedFiles } from './apply-words'
 import type { LinesLayout } from './lay-out-lines'
 import { layOutFindings } from './lay-out-lines'
 import type { Block } from './layout'
-import { commandList, field } from './layout'
+import { commandList, field, gap } from './layout'
 import { counted, firstLines } from './phrases'
+import { wordStayReason } from './stay-words'
 import { verdictBlock } from './summary-words'
 
-export type ImportLayout = Omit<LinesLayout, 'action' | 'paths'> & {
-  readonly written: readonly string[]
-  readonly deleted: readonly string[]
-  /** The options with which kubectl reaches the same cluster. */
-  readonly kubectlOptions: string
+export type ImportLayout = {
+  readonly isDryRun: boolean
+  readonly settingOf: (directory: string) => Pick<LinesLayout, 'commandOf' | 'compileCommand'>
 }
 
 const maxListed = 12
 
-export function layOutImport(report: ImportReport, layout: ImportLayout): readonly Block[] {
-  const { addedLines, unmatched, warnings } = report
-  const { written, deleted } = layout
-  const accessFiles = written.filter((path) => path.endsWith(accessFile))
-  const lines: Block = {
-    kind: 'field',
-    label: 'Lines',
-    lines: [`${joinWithLimit(accessFiles, 2)}:`],
-    code: firstLines(addedLines, maxListed),
-  }
-  const others = { ...report, warnings: warnings.filter(({ kind }) => kind !== 'half' && kind !== 'end-absent') }
+export function layOutImport(result: ImportResult, layout: ImportLayout): readonly Block[] {
+  const { clusters, undeployed } = result
+  const separator = clusters.length > 1 ? [gap] : []
+  const commands = clusters.flatMap(({ staying }) =>
+    staying.flatMap(({ reason }) => (reason.kind === 'shared' ? reason.command : [])),
+  )
+  const isDone = !layout.isDryRun && clusters.every(({ conflicts }) => conflicts.length === 0)
   return [
-    verdictOf(report),
-    ...(addedLines.length === 0 ? [] : [lines]),
+    verdictOf(result, layout),
+    ...clusters.flatMap((cluster) => [...separator, ...layOutCluster(cluster, result, layout)]),
+    ...separator,
+    ...layOutFiles(result, layout),
     ...field(
-      'Files',
-      written.length === 0
-        ? []
-        : [`Wrote ${counted(written.length, 'file')}${deleted.length === 0 ? '' : `, and deleted ${deleted.length}`}.`],
+      'Left out',
+      undeployed.length === 0 ? [] : [`The manifests of the cluster do not deploy ${joinWithLimit(undeployed, 3)}.`],
     ),
-    ...field('Stays', wordStaying(report)),
-    ...field('Warning', firstLines(warnings.flatMap(wordHalf), maxListed)),
-    ...field('Warning', unmatched.length === 0 ? [] : [`No workload has the labels ${joinWithLimit(unmatched, 5)}.`]),
-    ...layOutFindings(others, { ...layout, action: { kind: 'compile' }, paths: written }),
-    ...(report.imported.length === 0 || report.conflicts.length > 0 ? [] : layOutNextSteps(report, layout)),
+    ...(isDone ? layOutNextSteps(clusters.filter(({ imported }) => imported.length > 0)) : []),
+    ...commandList('Finish', 'To import the shared files, name every cluster that deploys them:', [
+      ...new Set(commands),
+    ]),
   ]
 }
 
-function verdictOf({ status, imported, staying, conflicts }: ImportReport): Block {
-  const total = counted(imported.length + staying.length, 'policy', 'policies')
-  const done = `${staying.length === 0 ? total : `${imported.length} of ${total}`} became lines. Each end admits exactly what it did.`
-  if (status === 'not-ready') {
-    const text = imported.length === 0 ? 'No file was changed.' : done
-    return verdictBlock(status, [text, `The files have ${counted(conflicts.length, 'conflict')}.`])
+function verdictOf({ status, clusters }: ImportResult, { isDryRun }: ImportLayout): Block {
+  const [imported, staying, conflicts] = [
+    clusters.flatMap((one) => one.imported).length,
+    clusters.flatMap((one) => one.staying).length,
+    clusters.flatMap((one) => one.conflicts).length,
+  ]
+  const total = counted(imported + staying, 'policy', 'policies')
+  const done = `${staying === 0 ? total : `${imported} of ${total}`} ${isDryRun ? 'would become' : 'became'} lines. Each end admits exactly what it did.`
+  const sentences = imported === 0 ? ['No file was changed.'] : [done, ...(isDryRun ? ['Nothing was written.'] : [])]
+  if (conflicts > 0) return verdictBlock(status, [...sentences, `The files have ${counted(conflicts, 'conflict')}.`])
+  if (imported === 0) {
+    const text =
+      staying === 0 ? 'There is no handwritten policy.' : `${staying === 1 ? 'The policy stays' : `All ${total} stay`}.`
+    return { kind: 'verdict', verdict: 'UNCHANGED', text: `Nothing was imported. ${text}` }
   }
-  if (imported.length > 0)
-    return status === 'ready'
-      ? { kind: 'verdict', verdict: 'IMPORTED', tone: 'good', text: done }
-      : verdictBlock(status, [done, 'Some lines are unchecked.'])
-  const text = staying.length === 0 ? 'There is no handwritten policy.' : `No line can replace the ${total}.`
-  return { kind: 'verdict', verdict: 'UNCHANGED', text }
+  if (status !== 'ready') return verdictBlock(status, [...sentences, 'Some lines are unchecked.'])
+  return { kind: 'verdict', verdict: isDryRun ? 'DRY RUN' : 'IMPORTED', tone: 'good', text: sentences.join(' ') }
 }
 
-function wordStaying({ staying }: ImportReport): readonly string[] {
-  const byReason = groupBy(staying, ({ reason, policy }) => wordReason(reason, policy.namespace ?? ''))
-  const lines = [...byReason].map(([reason, same]) => {
+function layOutCluster(
+  cluster: ClusterImport,
+  result: ImportResult,
+  { isDryRun, settingOf }: ImportLayout,
+): readonly Block[] {
+  const { directory, addedLines, accessFiles, unmatched, warnings, imported, moved, absentFiles, unreadFiles } = cluster
+  const limit = isDryRun ? Number.POSITIVE_INFINITY : maxListed
+  const lines: Block = {
+    kind: 'field',
+    label: 'Lines',
+    lines: [
+      accessFiles.length > 2 ? `${accessFiles.length} files named ${accessFile}:` : `${accessFiles.join(' and ')}:`,
+    ],
+    code: firstLines(addedLines, limit),
+  }
+  const others = { ...cluster, warnings: warnings.filter(({ kind }) => kind !== 'half' && kind !== 'end-absent') }
+  const paths = [...result.created, ...result.edited]
+  return [
+    ...field('Cluster', imported.length > 0 || result.clusters.length > 1 ? [wordCluster(cluster)] : []),
+    ...(addedLines.length === 0 ? [] : [lines]),
+    ...field('Stays', firstLines(wordStaying(cluster), limit)),
+    ...field(
+      'Moves',
+      firstLines(
+        moved.map(({ from, to }) => `${to} gets the rules that ${from} had, because a namespace has one folder.`),
+        limit,
+      ),
+    ),
+    ...field(
+      'Unproved',
+      absentFiles.length === 0
+        ? []
+        : [
+            `The repository lacks ${joinWithLimit(absentFiles, 3)}, so the proof covers only the other files. Other commands need it to render the cluster.`,
+          ],
+    ),
+    ...field(
+      'Unread',
+      firstLines(
+        unreadFiles.map(({ file, reason }) => `${file}: ${reason}`),
+        limit,
+      ),
+    ),
+    ...field('Warning', firstLines(warnings.flatMap(wordHalf), limit)),
+    ...field('Warning', unmatched.length === 0 ? [] : [`No workload has the labels ${joinWithLimit(unmatched, 5)}.`]),
+    ...layOutFindings(others, {
+      ...settingOf(directory),
+      directory,
+      action: { kind: 'compile' },
+      paths,
+      deployment: undefined,
+    }),
+  ]
+}
+
+function wordCluster({ directory, manifests, imported }: ClusterImport): string {
+  const name = directory === '.' ? 'This directory' : directory
+  if (manifests === undefined || imported.length === 0) return name
+  return `${name} is marked as the directory of the cluster${manifests.length === 0 ? '' : ` that runs ${joinWithLimit(manifests, 3)}`}.`
+}
+
+function wordStaying({ staying }: ClusterImport): readonly string[] {
+  const byReason = groupBy(staying, ({ reason, policy }) => wordStayReason(reason, policy.namespace ?? ''))
+  return [...byReason].map(([reason, same]) => {
     const names = same.map(({ policy, place }) => printRef(policy) + (same.length === 1 && place ? ` (${place})` : ''))
     return `${joinWithLimit(names, 3)}: ${reason}`
   })
-  return firstLines(lines, maxListed)
-}
-
-function wordReason(reason: StayReason, namespace: string): string {
-  switch (reason.kind) {
-    case 'locked':
-      return `${reason.cause}.`
-    case 'outside':
-      return 'the policies of this namespace are outside the directory. Import the directory that has them.'
-    case 'owned':
-      return `${reason.owner} has applied it. Import the directory that has its file.`
-    case 'no-namespace':
-      return 'no file names its namespace. Add metadata.namespace, and import again.'
-    case 'not-removable':
-      return 'Portolan cannot take it out of its file or kustomization. Move it to a listed YAML file of its own.'
-    case 'unsupported-kind':
-      return 'only a valid NetworkPolicy or CiliumNetworkPolicy becomes lines.'
-    case 'other-kind':
-      return `the default deny of ${namespace} is a ${reason.usual}, so its lines compile to that kind.`
-    case 'no-default-deny':
-      return `${namespace} has no default deny for ${reason.direction}, and no line can isolate single pods. Close it with portolan policy review, and import again.`
-    case 'field':
-      return `no line can express ${reason.path}.`
-    case 'denied':
-      return 'a deny line has a connection that it admits.'
-    default:
-      return reason satisfies never
-  }
 }
 
 function wordHalf(warning: LineWarning): readonly string[] {
@@ -110,15 +140,42 @@ function wordHalf(warning: LineWarning): readonly string[] {
   return [`The rule for ${connection.join(' → ')} allows nothing, because the ${direction} of ${namespace} denies it.`]
 }
 
-function layOutNextSteps({ imported }: ImportReport, { deployment, kubectlOptions }: ImportLayout): readonly Block[] {
-  const remaining = imported.flatMap(({ policy, mayRemain }) => (mayRemain ? policy : []))
-  const commands = [...groupBy(remaining, ({ kind, namespace }) => `${kind} ${namespace}`).values()].map((same) => {
-    const [{ kind, namespace = '' }] = same
-    const resource = kind === 'NetworkPolicy' ? 'networkpolicies.networking.k8s.io' : 'ciliumnetworkpolicies.cilium.io'
-    const names = same.map(({ name }) => shellCommand` ${name}`).join('')
-    return `${shellCommand`kubectl -n ${namespace} delete ${resource}`}${names} --ignore-not-found${kubectlOptions}`
+/** The new files are many, and are Portolan's. The user's own files are named. */
+function layOutFiles({ created, edited, deleted }: ImportResult, { isDryRun }: ImportLayout): readonly Block[] {
+  if (isDryRun) return [...field('Create', created), ...field('Edit', edited), ...field('Delete', deleted)]
+  return [
+    ...field('Created', created.length === 0 ? [] : [counted(created.length, 'file')]),
+    ...field('Edited', firstLines(edited, 5)),
+    ...field('Deleted', firstLines(deleted, 5)),
+  ]
+}
+
+/** Each cluster needs its own context, so their commands are never chained. */
+function layOutNextSteps(clusters: readonly ClusterImport[]): readonly Block[] {
+  const [only, second] = clusters
+  const isByHand = clusters.some(({ deployment }) => deployment.enforce.length > 0)
+  const remaining = clusters.flatMap(({ imported }) => imported.filter(({ mayRemain }) => mayRemain))
+  const old = counted(remaining.length, 'old policy', 'old policies')
+  const deleting = isByHand
+    ? `policy apply deletes the ${old} from the cluster, after the new ones exist.`
+    : `Nothing prunes ${old}. Run policy apply once the cluster has the new ones, and it deletes them.`
+  const note = field('Note', remaining.length === 0 ? [] : [deleting])
+  if (only === undefined || second === undefined) return only ? [...layOutEditedFiles(only.deployment), ...note] : []
+  const steps = clusters.flatMap(({ directory, deployment: { due, enforce, bridge } }) => {
+    const owners = joinWithLimit([...new Set(due.flatMap(({ by }) => by))], 3)
+    const intro =
+      enforce.length > 0
+        ? `Apply ${directory} with the context of its cluster:`
+        : `${owners} deploys ${directory} after the merge. So that no call is cut meanwhile, start a trial first, and end it afterwards with --end-trial:`
+    const commands = [
+      shellCommand`portolan policy init ${directory}`,
+      ...(enforce.length > 0 ? enforce : (bridge?.start ?? [])),
+    ]
+    return commandList(
+      '',
+      intro,
+      commands.map((command) => `${command} --context CONTEXT`),
+    )
   })
-  const intro =
-    'Once the cluster has the new policies, delete the old ones. Until then, policy block has no effect there. policy apply deletes only those that it has applied itself:'
-  return [...(deployment === undefined ? [] : layOutEditedFiles(deployment)), ...commandList('Then', intro, commands)]
+  return [...field('Next', ['Commit the files.']), ...steps, ...note]
 }

@@ -7,6 +7,7 @@ import type { DirectoryPolicies } from '#policies/apply/compare-with-files'
 import { ownerNamed } from '#policies/apply/ownership'
 import { policyObjectsOf } from '#policies/apply/policy-object'
 import { orderForApply } from '#policies/apply/policy-order'
+import { parseReplaced } from '#policies/apply/replaced-policies'
 import { keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import { storeOf } from '#policies/store/workspace'
@@ -31,11 +32,13 @@ export async function readDirectoryPolicies(opened: OpenedDirectory, adopts = fa
   const store = storeOf(new Map(entry.namespaces.map((name) => [name, entry.store.filesOf(name)])))
   const cluster = buildCluster(policies).value
   const { others, denies } = orderForApply(policies, cluster)
-  const [stored, ...further] = valuesOf(readMarker(directory)?.owner)
+  const marker = readMarker(directory)
+  const [stored, ...further] = valuesOf(marker?.owner)
   return {
     owner: ownerNamed(stored ?? (await unmarkedOwnerOf(directory))),
     aliases: stored === undefined ? [] : [...further, realPathOf(directory)],
     elsewhere: keysOutside(entry),
+    replaced: valuesOf(marker?.replaced).flatMap((value) => parseReplaced(value) ?? []),
     files: policyObjectsOf([...others, ...denies], cluster),
     workloads: [...workloadsOfStore(store).values()].flat(),
     // The marks in the cluster still count, so `--adopt` takes nothing from a deployer that runs there.

@@ -67,6 +67,11 @@ export function parentsOf(directory: string, count = Number.POSITIVE_INFINITY): 
     : [directory, ...parentsOf(dirname(directory), count - 1)]
 }
 
+export function commonParentOf(root: string, folders: readonly string[]): string {
+  const [first = root] = folders
+  return parentsOf(first).find((parent) => folders.every((folder) => isWithin(parent, folder))) ?? root
+}
+
 /** `base` contains both ends. */
 type Link = { readonly from: string; readonly to: string; readonly base: string }
 

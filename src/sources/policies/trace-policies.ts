@@ -3,10 +3,12 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { undefinedOnError } from '#base/failure'
 import { groupBy } from '#base/group-by'
+import { recordOf } from '#base/json'
 import { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
 import {
   inNamespace,
+  isGenerated,
   isNetworkPolicy,
   mayHavePolicy,
   namespaceOf,
@@ -312,6 +314,15 @@ function trace(
     ).toSorted((a, b) => b.name.length - a.name.length)
     if (found === undefined || other?.name.length === found.name.length)
       return { object, ...(slots[0]?.kind === 'chart' && { slot: slots[0] }) }
-    return { object: { ...object, origin: found.source.origin }, source: found.source, slot: found.slot }
+    return { object: asTraced(object, found.source), source: found.source, slot: found.slot }
   })
+}
+
+/** The common labels of an overlay can replace the label by which Portolan knows its policies. */
+function asTraced(object: RawObject, source: RawObject): RawObject {
+  const traced = { ...object, origin: source.origin }
+  if (!isGenerated(source) || isGenerated(object)) return traced
+  const metadata = recordOf(object.value.metadata)
+  const labels = { ...recordOf(metadata.labels), ...recordOf(recordOf(source.value.metadata).labels) }
+  return { ...traced, value: { ...object.value, metadata: { ...metadata, labels } } }
 }

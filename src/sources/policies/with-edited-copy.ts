@@ -12,11 +12,11 @@ import { withScratchDirectory } from '../run-render-tool'
 /** Turns a path of the repository into that of the copy. Any other path stays as it is. */
 export type InCopy = (path: string) => string
 
-export function withEditedCopy(
+export function withEditedCopy<Result>(
   root: string,
   edits: PolicyFiles,
-  use: (inCopy: InCopy) => Promise<void>,
-): Promise<void> {
+  use: (inCopy: InCopy) => Promise<Result>,
+): Promise<Result> {
   return withScratchDirectory(async (scratch) => {
     const [real, copy] = [realPathOf(root), join(scratch, basename(resolve(root)))]
     const inCopy: InCopy = (path) =>
@@ -26,6 +26,6 @@ export function withEditedCopy(
       (lstatSync(path).isSymbolicLink() || statSync(path).isDirectory() || isFile(path))
     cpSync(real, copy, { recursive: true, verbatimSymlinks: true, filter })
     writeFiles(copy, new Map([...edits].map(([path, text]) => [relative(copy, inCopy(path)), text])))
-    await use(inCopy)
+    return use(inCopy)
   })
 }

@@ -18,6 +18,7 @@ import { isInline, isRemote, isValidYaml, type Kustomizations, parseDocuments, p
 
 export type CopySource = {
   readonly readBytes?: ReadBytes | undefined
+  readonly omitsAbsentFiles?: boolean | undefined
   readonly boundary: Boundary
   readonly fileAt: Kustomizations['fileAt']
   readonly resolveEntry: Kustomizations['resolveEntry']
@@ -213,6 +214,8 @@ function isInAbsentSubmodule(path: string, boundary: Boundary): boolean {
 function copyBase(entry: string, place: KustomizationInCopy): string {
   const path = locate(entry, place)
   const base = place.draft.fileAt(path)
+  if (place.draft.omitsAbsentFiles && /\.(?:ya?ml|json)$/.test(path) && !existsSync(path))
+    return addFile('', place.draft.boundary.nameOf(path), place)
   if (base === undefined) return copyFile(path, place, 'resource')
   if (!place.draft.boundary.contains(base)) throw new CopyRefusal(place.draft.boundary.describe(base))
   if (isWithin(realPathOf(path), realPathOf(dirname(place.file))))

@@ -83,6 +83,7 @@ export type TracedRepository = Repository & {
 
 export type RepositoryLayout = Omit<Kustomizations, 'isComponent' | 'downloadOf'> & {
   readonly boundary: Boundary
+  readonly omitsAbsentFiles?: boolean | undefined
   readonly readBytes?: ReadBytes | undefined
   readonly parse?: ReadOptions['parse'] | undefined
   readonly isExcluded: (path: string) => boolean

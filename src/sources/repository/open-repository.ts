@@ -44,7 +44,12 @@ export async function openRepository(
   const readWith = async (used: Settings, root: string, entryDirectory?: string): Promise<TracedRepository> => {
     const { allowedHosts, downloadTimeoutSeconds: timeoutSeconds } = used
     const found = (await kindOfPath(root)) === 'folder' ? await findUnits(root, used.exclude) : await findUnitAt(root)
-    const layout = { ...found, readBytes: options.readBytes, parse: options.parse }
+    const layout = {
+      ...found,
+      readBytes: options.readBytes,
+      parse: options.parse,
+      omitsAbsentFiles: options.omitsAbsentFiles,
+    }
     const tree = entryDirectory === undefined ? path : await findRoot(path)
     const given = await readValueFlags(options.values ?? [], layout, tree)
     return readRepository(layout, {

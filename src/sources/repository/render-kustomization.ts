@@ -226,13 +226,14 @@ function tryCopy(
   layout: RepositoryLayout,
   objectsFor: ObjectsFor,
 ): KustomizationCopy | Unrendered {
-  const { boundary, fileAt, resolveEntry, readBytes } = layout
+  const { boundary, fileAt, resolveEntry, readBytes, omitsAbsentFiles } = layout
   try {
     return copyKustomization(root, {
       boundary,
       fileAt,
       resolveEntry,
       readBytes,
+      omitsAbsentFiles,
       specOf: (file) => specs.get(file),
       objectsFor,
     })

@@ -95,7 +95,11 @@ type DeployerParts = Pick<DeployerDraft, 'kind'> & {
 }
 
 /** Returns the setting with which Flux leaves a directory out of the source of a piece. */
-function findSourceLimit({ pieces, layout }: GroupedRepository, piece: Piece, path: string): DeployerDraft['obstacle'] {
+export function findSourceLimit(
+  { pieces, layout }: GroupedRepository,
+  piece: Piece,
+  path: string,
+): DeployerDraft['obstacle'] {
   const source = gitRepositoryOf(pieces, piece)
   const owner = `GitRepository ${textAt(piece.by?.definition, 'sourceRef', 'name')}`
   const fetched = listAt(source, 'sparseCheckout').map((directory) => normalize(String(directory)))

@@ -43,8 +43,17 @@ export async function findClusterDirectories(given: string): Promise<readonly st
   const including = marked.filter((directory) => includesDirectory(directory, given))
   if (including.length > 0) return including
   const isOfManifests = marked.length > 0 && !texts.some((path) => isWithin(given, path)) && hasManifests(given)
-  const readers = isOfManifests ? marked.filter((directory) => readsManifestsIn(directory, given, root)) : []
+  const readers = isOfManifests ? findClustersReading([given], root, marked) : []
   return readers.length > 0 ? readers : [given]
+}
+
+/** Returns the marked directories whose `manifests` lines name one of the paths, or a part of one. */
+export function findClustersReading(
+  paths: readonly string[],
+  root: string,
+  marked: readonly string[],
+): readonly string[] {
+  return marked.filter((directory) => paths.some((path) => readsManifestsIn(directory, path, root)))
 }
 
 /** The search ends at the root of a Git repository. */

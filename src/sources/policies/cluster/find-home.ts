@@ -115,7 +115,7 @@ function keepsNamespace({ namespace }: Slot, scope: NamespaceScope): boolean {
   return (namespace ?? scope.namespace) === scope.namespace
 }
 
-function affixesOf({ spec, parent }: Slot): readonly [string, string] {
+export function affixesOf({ spec, parent }: Slot): readonly [string, string] {
   const [prefix, suffix] = parent ? affixesOf(parent) : ['', '']
   return [`${prefix}${spec?.namePrefix ?? ''}`, `${spec?.nameSuffix ?? ''}${suffix}`]
 }

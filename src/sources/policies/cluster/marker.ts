@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { decodeEditable } from '#base/decode-bytes'
 import { badArgument, errorMessageOf, Failure } from '#base/failure'
 import { escapeControlCharacters } from '#base/text'
+import { parseReplaced } from '#policies/apply/replaced-policies'
 import { clusterFile } from '#policies/store/decisions'
 import { isAbsolute, join } from '#system/paths'
 import { isExactFile } from '../../path-spelling'
@@ -11,7 +12,7 @@ import { isExactFile } from '../../path-spelling'
 /** `place` is the file and the number of the line. */
 export type MarkerLine = { readonly value: string; readonly place: string }
 
-const keywords = ['owner', 'uid', 'manifests', 'include'] as const
+const keywords = ['owner', 'uid', 'manifests', 'include', 'replaced'] as const
 type Keyword = (typeof keywords)[number]
 
 export type Marker = Readonly<Record<Keyword, readonly MarkerLine[]>> & { readonly path: string; readonly text: string }
@@ -35,7 +36,7 @@ export function readMarker(directory: string): Marker | undefined {
 }
 
 export function parseMarker(text: string, path: string): Marker {
-  const lines: Record<Keyword, MarkerLine[]> = { owner: [], uid: [], manifests: [], include: [] }
+  const lines: Record<Keyword, MarkerLine[]> = { owner: [], uid: [], manifests: [], include: [], replaced: [] }
   let hasFormat = false
   for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
     const place = `${path}:${index + 1}`
@@ -60,6 +61,8 @@ function findProblem(word: string, value: string): string | undefined {
   if (!isKeyword(word)) return `${word} is not a keyword; use ${keywords.join(', ')}`
   if (value === '') return `${word} needs a value`
   if (word === 'uid' && /\s/.test(value)) return 'uid takes one value; write one line for each cluster'
+  if (word === 'replaced' && parseReplaced(value) === undefined)
+    return 'replaced takes a policy, as in "replaced NetworkPolicy shop/web"'
   if ((word === 'manifests' || word === 'include') && isAbsolute(value))
     return `${word} needs a path that is relative to this file, so that it is valid in every checkout`
   return undefined

@@ -9,7 +9,7 @@ import { isWithin } from '../../repository/boundary'
 import { entriesOfCluster, readsDirectory } from '../cluster/cluster-entries'
 import { migrateCommand } from '../cluster/declare-cluster'
 import { hasVersions, readsWholeRepository } from '../cluster/find-versions'
-import { parentsOf } from '../find-root'
+import { commonParentOf } from '../find-root'
 import { type EntryPoint, type GroupedRepository, piecesIn, slotsIn } from '../group-pieces'
 
 /** With `isReadable`, the files of the cluster are known, so that only a write is refused. */
@@ -109,11 +109,6 @@ function searchedDirectoriesOf(root: string, entries: readonly EntryPoint[]): re
       : [],
   )
   return [...new Set(paths)]
-}
-
-function commonParentOf(root: string, folders: readonly string[]): string {
-  const [first = root] = folders
-  return parentsOf(first).find((parent) => folders.every((folder) => isWithin(parent, folder))) ?? root
 }
 
 function directoryOfEntry({ location }: EntryPoint): string {

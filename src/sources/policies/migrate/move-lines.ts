@@ -9,7 +9,7 @@ import { addDecisionLines } from '#policies/store/decisions-text'
 import { dirname, join, relative } from '#system/paths'
 import { isForOneCluster } from '../find-decisions'
 import type { GroupedRepository } from '../group-pieces'
-import { cannotMigrate, type MigrationDraft, moveFile, readDraft, readOriginal } from './draft'
+import { cannotMove, type MoveDraft, moveFile, readDraft, readOriginal } from '../move/draft'
 import { earlierFilesOf } from './earlier-files'
 
 type MigrationSetting = {
@@ -19,11 +19,7 @@ type MigrationSetting = {
 }
 
 /** Returns the values of the `include` lines that the marker needs. */
-export function moveLines(
-  draft: MigrationDraft,
-  cluster: GroupedRepository,
-  setting: MigrationSetting,
-): readonly string[] {
+export function moveLines(draft: MoveDraft, cluster: GroupedRepository, setting: MigrationSetting): readonly string[] {
   const { directory } = cluster
   const includes: string[] = []
   for (const path of earlierFilesOf(cluster)) {
@@ -49,7 +45,7 @@ export function moveLines(
 }
 
 /** A namespace has its lines in one file, so the base's go to the file that has the overlay's. */
-function joinedFileOf({ edits }: MigrationDraft, namespaces: readonly string[], directory: string): string | undefined {
+function joinedFileOf({ edits }: MoveDraft, namespaces: readonly string[], directory: string): string | undefined {
   const path = join(directory, decisionsFile)
   const access = edits.get(accessPathOf(path))
   const present = undefinedOnError(() => parseAccessOf({ path, text: undefined, access }).namespaces) ?? []
@@ -57,7 +53,7 @@ function joinedFileOf({ edits }: MigrationDraft, namespaces: readonly string[], 
 }
 
 /** An included file supplies no accepted risk, which applied until now. */
-function copyLinesOfOneCluster(draft: MigrationDraft, text: string | undefined, target: string): void {
+function copyLinesOfOneCluster(draft: MoveDraft, text: string | undefined, target: string): void {
   const lines = (text ?? '').split(/\r\n?|\n/).filter(isForOneCluster)
   if (lines.length > 0) draft.edits.set(target, addDecisionLines(readDraft(draft, target), lines))
 }
@@ -71,7 +67,7 @@ function joinTexts(
   if (earlier === undefined) return text
   const [own, other] = [earlier, text].map((one) => /^format\s+(\d+)/m.exec(one)?.[1])
   if (own !== undefined && other !== undefined && own !== other)
-    throw cannotMigrate(
+    throw cannotMove(
       `${from} has format ${other}, and would be joined in ${to} with a file of format ${own}.`,
       'First run portolan policy compile of release 0.14.0 on each of the two directories.',
     )

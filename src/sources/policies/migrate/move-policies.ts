@@ -11,10 +11,11 @@ import { basename, dirname, join, relative } from '#system/paths'
 import { isWithin } from '../../repository/boundary'
 import { chartTemplatePath, kustomizationName, printChartTemplate } from '../cluster/generated-kustomization'
 import { type GroupedRepository, isUnplaced } from '../group-pieces'
+import { cannotMove, type MoveDraft, moveFile, readDraft, readOriginal } from '../move/draft'
+import { listResource, unlistResource } from '../move/edit-kustomization'
+import { chainOf, listFolder, searchesPlainFiles } from '../move/list-folder'
 import type { Piece, Slot } from '../trace-policies'
-import { cannotMigrate, type MigrationDraft, moveFile, readDraft, readOriginal } from './draft'
 import { earlierFilesOf } from './earlier-files'
-import { listResource, unlistResource } from './edit-kustomization'
 
 /** `piece` and `slot` are absent for a file that nothing deploys. A cluster-wide policy has no namespace. */
 export type PolicyFile = {
@@ -53,7 +54,7 @@ export function generatedFilesIn(folder: string): readonly PolicyFile[] {
 }
 
 export function movePolicies(
-  draft: MigrationDraft,
+  draft: MoveDraft,
   cluster: GroupedRepository,
   clusters: readonly GroupedRepository[],
 ): void {
@@ -74,12 +75,12 @@ function deployerOf({ piece, slot }: PolicyFile): Piece | undefined {
 }
 
 /** Returns the new name. The files of a base and of its overlay can have the same one. */
-function movePolicy(draft: MigrationDraft, { path, slot }: PolicyFile, folder: string): string {
+function movePolicy(draft: MoveDraft, { path, slot }: PolicyFile, folder: string): string {
   const text = readOriginal(path) ?? deletedFile
   const isFree = (name: string): boolean => (readDraft(draft, join(folder, name)) ?? text) === text
   const name = [basename(path), basename(path).replace(/\.ya?ml$/, `.${basename(dirname(path))}$&`)].find(isFree)
   if (name === undefined)
-    throw cannotMigrate(`${join(folder, basename(path))} exists, and differs from ${path}; delete one`)
+    throw cannotMove(`${join(folder, basename(path))} exists, and differs from ${path}; delete one`)
   moveFile(draft, { from: path, to: join(folder, name) }, text)
   if (slot?.kustomization !== undefined) unlistResource(draft, slot.kustomization, path)
   return name
@@ -94,7 +95,7 @@ type MovedFolder = {
   readonly names: readonly string[]
 }
 
-function connect(draft: MigrationDraft, connection: MovedFolder): void {
+function connect(draft: MoveDraft, connection: MovedFolder): void {
   const { piece, files, folder, names } = connection
   const slots = [...new Set(files.flatMap(({ slot }) => slot ?? []))]
   const [first] = slots
@@ -108,28 +109,14 @@ function connect(draft: MigrationDraft, connection: MovedFolder): void {
   else for (const name of names) listResource(draft, target, join(folder, name))
   const listing = first.kind === 'plain' ? first : listingSlotOf(slots, connection)
   if (listing === undefined || isShared(listing, connection)) throw sharedDeployment(first, connection)
-  if (listing.kustomization !== undefined) {
-    listResource(draft, listing.kustomization, folder)
-    return
-  }
-  if (!piece.by?.isFluxKustomization && piece.by?.isRecursive) throw recursiveApplication(piece, connection)
-  const path = join(listing.directory, kustomizationName)
-  if (readDraft(draft, path) === undefined)
-    draft.edits.set(
-      path,
-      printKustomization(
-        listing.files.map((file) => basename(file)),
-        false,
-      ),
-    )
-  for (const file of files) unlistResource(draft, path, file.path)
-  listResource(draft, path, folder)
+  if (listing.kustomization === undefined && searchesPlainFiles(piece)) throw recursiveApplication(piece, connection)
+  listFolder(draft, listing, folder)
+  for (const file of files)
+    unlistResource(draft, listing.kustomization ?? join(listing.directory, kustomizationName), file.path)
 }
 
 /** The nearest kustomization that includes all the slots, and that no other cluster uses. */
 function listingSlotOf(slots: readonly Slot[], connection: MovedFolder): Slot | undefined {
-  const chainOf = (slot: Slot | undefined): readonly Slot[] =>
-    slot === undefined ? [] : [slot, ...chainOf(slot.parent)]
   return chainOf(slots[0]).find(
     (one) =>
       one.kind === 'kustomization' && slots.every((slot) => chainOf(slot).includes(one)) && !isShared(one, connection),
@@ -143,9 +130,9 @@ function isShared({ directory }: Slot, { cluster, clusters }: MovedFolder): bool
     .some(({ slots }) => slots.some((slot) => slot.directory === directory))
 }
 
-function connectChart(draft: MigrationDraft, { directory: chart }: Slot, { cluster }: MovedFolder): void {
+function connectChart(draft: MoveDraft, { directory: chart }: Slot, { cluster }: MovedFolder): void {
   if (!isWithin(chart, cluster.directory) || isWithin(join(chart, 'templates'), cluster.directory))
-    throw cannotMigrate(
+    throw cannotMove(
       `the chart ${chart} has policies of Portolan's, and can read only a directory inside it.`,
       `Take it out of the manifests of ${cluster.directory}, and declare:`,
       shellCommand`  portolan policy init ${join(chart, 'policies')} --manifests ${chart}`,
@@ -154,14 +141,14 @@ function connectChart(draft: MigrationDraft, { directory: chart }: Slot, { clust
 }
 
 function sharedDeployment({ directory }: Slot, { cluster }: MovedFolder): Error {
-  return cannotMigrate(
+  return cannotMove(
     `several clusters deploy ${directory}, and ${cluster.directory} has no overlay of its own that could list its policies.`,
     'Give each cluster an overlay, or declare one directory for these clusters, with one uid line for each.',
   )
 }
 
 function recursiveApplication({ by, slots }: Piece, { cluster }: MovedFolder): Error {
-  return cannotMigrate(
+  return cannotMove(
     `${by?.owner} searches ${by?.path} for plain manifests, so it cannot deploy a folder of ${cluster.directory}.`,
     `Delete the marker in ${cluster.directory}, and declare the directory that has the policies now:`,
     shellCommand`  portolan policy init ${by?.path === undefined ? (slots[0]?.directory ?? '.') : join(cluster.root, by.path)} --manifests PATH`,

@@ -3,18 +3,16 @@
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { PolicyFiles } from '#policies/files/parse-policies'
-import { deletedFile } from '#policies/files/policy-manifest'
 import { decisionsPathOf } from '#policies/store/decisions'
-import { dirname, relative } from '#system/paths'
-import { isFile } from '../../optional-files'
-import { rejectReadOnly, writeFiles } from '../../policy-directory'
+import { dirname } from '#system/paths'
+import { rejectReadOnly } from '../../policy-directory'
 import type { ReadOptions } from '../../read-text'
 import { strayFilesOf } from '../cluster/declare-cluster'
 import { unmarkedOwnerOf } from '../cluster/first-owner'
 import { valuesOf, withMarkerLines } from '../cluster/marker'
 import type { GroupedRepository } from '../group-pieces'
+import { cannotMove, type FileMove, type MoveDraft, readOriginal } from '../move/draft'
 import { openPolicies } from '../open-policies'
-import { cannotMigrate, type FileMove, type MigrationDraft, readOriginal } from './draft'
 import { earlierFilesOf, separateDirectoryOf } from './earlier-files'
 import { moveLines } from './move-lines'
 import { generatedFilesIn, generatedFilesOf, movePolicies } from './move-policies'
@@ -35,7 +33,7 @@ export async function planMigration(
     clusters.push((await openPolicies(directory, { ...reading, root, isMigrating: true }, undefined)).repository)
   for (const cluster of clusters) rejectUnrendered(cluster)
   rejectLeftOver(clusters)
-  const draft: MigrationDraft = { edits: new Map(), moves: [] }
+  const draft: MoveDraft = { edits: new Map(), moves: [] }
   const namespacesIn = (folder: string): readonly string[] => [
     ...new Set(generatedFilesIn(folder).flatMap(({ namespace }) => namespace ?? [])),
   ]
@@ -56,13 +54,6 @@ export async function planMigration(
   return { edits, moves: draft.moves }
 }
 
-/** New files come first and deletions last, so that a killed run loses nothing, and a second run finishes it. */
-export function writeMigration({ edits }: Migration): void {
-  const phaseOf = ([path, text]: readonly [string, string]): number => (text === deletedFile ? 2 : Number(isFile(path)))
-  const phases = [0, 1, 2].map((phase) => [...edits].filter((edit) => phaseOf(edit) === phase))
-  for (const files of phases) writeFiles('.', new Map(files.map(([path, text]) => [relative('.', path), text])))
-}
-
 /** Nothing would show what such a deployer has, before the move or after it. */
 function rejectUnrendered(cluster: GroupedRepository): void {
   const folders = earlierFilesOf(cluster).map((path) => dirname(path))
@@ -72,7 +63,7 @@ function rejectUnrendered(cluster: GroupedRepository): void {
     const failure = failures.find(({ file }) => file === undefined)
     const slot = failure && slots.find(({ directory }) => folders.includes(directory))
     if (failure !== undefined && slot !== undefined)
-      throw cannotMigrate(`${slot.directory} cannot be rendered: ${failure.reason}`)
+      throw cannotMove(`${slot.directory} cannot be rendered: ${failure.reason}`)
   }
 }
 
@@ -81,7 +72,7 @@ function rejectLeftOver(clusters: readonly GroupedRepository[]): void {
   const strays = clusters.flatMap(({ declaration }) => strayFilesOf(declaration.files))
   const left = [...new Set(strays.filter((path) => !taken.has(decisionsPathOf(path))).map((path) => dirname(path)))]
   if (left.length > 0)
-    throw cannotMigrate(
+    throw cannotMove(
       `the manifests of no declared cluster include ${joinWithLimit(left, 5)}.`,
       'Add each to its cluster, or list it under exclude in .portolan.yaml:',
       shellCommand`  portolan policy init policies/NAME --manifests ${left[0] ?? ''}`,

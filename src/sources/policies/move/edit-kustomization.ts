@@ -3,16 +3,16 @@
 import { isScalar, isSeq } from 'yaml'
 import { appendItems, findNode, parseNode, removeItem } from '#policies/files/edit-yaml'
 import { dirname, join, relative } from '#system/paths'
-import { cannotMigrate, type MigrationDraft, readDraft } from './draft'
+import { cannotMove, type MoveDraft, readDraft } from './draft'
 
-export function listResource(draft: MigrationDraft, kustomization: string, path: string): void {
+export function listResource(draft: MoveDraft, kustomization: string, path: string): void {
   const text = readDraft(draft, kustomization) ?? ''
   if (indexOf(text, kustomization, path) >= 0) return
   const item = { comments: [], rule: relative(dirname(kustomization), path) }
   draft.edits.set(kustomization, appendItems(text, [], 'resources', [item]) ?? rejectList(kustomization))
 }
 
-export function unlistResource(draft: MigrationDraft, kustomization: string, path: string): void {
+export function unlistResource(draft: MoveDraft, kustomization: string, path: string): void {
   const text = readDraft(draft, kustomization) ?? ''
   const index = indexOf(text, kustomization, path)
   if (index >= 0)
@@ -27,5 +27,5 @@ function indexOf(text: string, kustomization: string, path: string): number {
 }
 
 function rejectList(kustomization: string): never {
-  throw cannotMigrate(`the resources of ${kustomization} cannot be edited; make them a plain list`)
+  throw cannotMove(`the resources of ${kustomization} cannot be edited; make them a plain list`)
 }
