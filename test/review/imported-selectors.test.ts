@@ -125,7 +125,9 @@ describe('policy remove --workload', () => {
     const mill = await importedMill()
     mill.remove(`apps/${id}.yaml`)
     expect(await mill.run('policy', 'remove', '--workload', id, '.')).toMatchObject({ code: 0 })
-    expect(JSON.stringify(mill.tree())).not.toContain(id.split('/')[1])
+    // The marker has the names of the old policies.
+    const { 'portolan-cluster.txt': _, ...files } = mill.tree()
+    expect(JSON.stringify(files)).not.toContain(id.split('/')[1])
     expect(workingCalls(mill)).toEqual(calls.filter((call) => !call.includes(id)))
     expect(await checkChange(mill)).toMatchObject({ code: 0 })
   })

@@ -40,9 +40,10 @@ function rootFilesOf({ pieces }: EntryPoint): readonly string[] {
 
 /** Returns the name of the cluster that an entry point suggests, such as `prod` for `overlays/prod`. */
 export function clusterNameOf(repository: GroupedRepository, entry: EntryPoint): string {
-  const [path = entry.location] = pathsOfEntry(repository, entry)
-  const name = relative(repository.root, path) === '' ? '' : basename(resolve(path)).replace(/\.(?:ya?ml|json)$/, '')
-  return /^(?:|apps|applications|argo-?(?:cd)?|bootstrap|flux(?:-system)?|root)$/.test(name) ? 'cluster' : name
+  const [path = entry.location, second] = pathsOfEntry(repository, entry)
+  if (second !== undefined || relative(repository.root, path) === '') return 'cluster'
+  const name = basename(resolve(path)).replace(/\.(?:ya?ml|json)$/, '')
+  return /^(?:apps|applications|argo-?(?:cd)?|bootstrap|flux(?:-system)?|root)$/.test(name) ? 'cluster' : name
 }
 
 export type FileUse = { readonly entry: EntryPoint; readonly piece: Piece }

@@ -8,6 +8,7 @@ import type { PolicyFiles } from '#policies/files/parse-policies'
 import { contentOf, isGenerated, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
 import { listInput, type NamespaceInput } from '#policies/store/workspace'
 import { dirname, join, relative } from '#system/paths'
+import { isDirectory } from '../../optional-files'
 import { keyOfPiece } from '../lineage'
 import { type ChangedDeployer, findChangedDeployers, keyOfDeployer } from '../move/compare-deployers'
 import { cannotMove } from '../move/draft'
@@ -26,7 +27,7 @@ export async function proveImport(
 ): Promise<readonly ChangedDeployer[]> {
   const clusters = all.filter(({ report }) => report.imported.length > 0)
   const [first] = clusters
-  if (first === undefined || edits.size === 0) return []
+  if (first === undefined || edits.size === 0 || !isDirectory(first.root)) return []
   const { root, pieces } = first.repository
   const policiesOf = expectedPoliciesOf(clusters, edits)
   // Argo CD does not prune an Application to nothing, and Git keeps no empty directory.
