@@ -211,6 +211,21 @@ describeLab('an import', () => {
     expect((await mill.import('./prod')).text).toContain(verdict)
   })
 
+  test('writes nothing if an ApplicationSet would deploy the new directory too', async () => {
+    const generator =
+      "{git: {repoURL: 'https://git.example.org/deploy', directories: [{path: '*'}, {path: argocd, exclude: true}]}}"
+    const template =
+      "{metadata: {name: '{{path.basename}}'}, spec: {source: {repoURL: 'https://git.example.org/deploy', path: '{{path}}'}, destination: {name: in-cluster}}}"
+    const set = `apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nmetadata: {name: all}\nspec: {generators: [${generator}], template: ${template}}\n`
+    const mill = repositoryOf({ ...base, 'argocd/all.yaml': set })
+    const tree = mill.tree()
+    expect(await mill.import('.')).toMatchObject({
+      code: 2,
+      text: expect.stringContaining('would deploy policies too'),
+    })
+    expect(mill.tree()).toEqual(tree)
+  })
+
   test('renders without a Secret that is kept out of Git, and says so', async () => {
     const mill = repositoryOf({
       ...base,

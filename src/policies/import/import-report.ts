@@ -6,7 +6,6 @@ import { recordOf, recordsIn } from '#base/json'
 import { refOf } from '#objects/model/meta'
 import { directions } from '#policies/access/access'
 import { refOfManifest } from '#policies/files/policy-manifest'
-import type { ApplyPlan } from '#policies/review/apply-plan'
 import type { LinesReport } from '#policies/source/lines-report'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import { accessPathOf } from '#policies/store/decisions'
@@ -30,24 +29,6 @@ export type ImportReport = Pick<LinesReport, 'status' | 'conflicts' | 'warnings'
   readonly unmatched: readonly string[]
   /** The access files that get lines. */
   readonly accessFiles: readonly string[]
-}
-
-export type ClusterImport = ImportReport & {
-  readonly directory: string
-  /** Set if the import declares the cluster. */
-  readonly manifests: readonly string[] | undefined
-  /** The deployers whose rules another one gets. */
-  readonly moved: readonly { readonly from: string; readonly to: string }[]
-  /** The listed manifests without which the proof has rendered. */
-  readonly absentFiles: readonly string[]
-  readonly unreadFiles: readonly { readonly file: string; readonly reason: string }[]
-  readonly deployment: Pick<ApplyPlan, 'due' | 'enforce' | 'bridge'>
-}
-
-/** `undeployed` are the files with policies that no cluster of the import deploys. */
-export type ImportResult = Readonly<Record<'created' | 'edited' | 'deleted' | 'undeployed', readonly string[]>> & {
-  readonly status: LinesReport['status']
-  readonly clusters: readonly ClusterImport[]
 }
 
 type ImportChange = Pick<ImportReport, 'unmatched'> & { readonly before: Workspace; readonly after: Workspace }
@@ -86,20 +67,4 @@ function describePolicy({ manifest, place }: FoundPolicy): ReportedPolicy {
 
 function rowTextsOf(workspace: Workspace): ReadonlySet<string> {
   return new Set(ownFilesOf(storeOf(workspace)).flatMap((file) => parseAccessOf(file).rows.map(({ text }) => text)))
-}
-
-/** The value of `-o json`. Each policy names the directory of its cluster. */
-export function dataOfImport({ clusters, created, edited, ...result }: ImportResult): object {
-  const ofAll = <Value>(pick: (cluster: ClusterImport) => readonly Value[]): readonly Value[] => clusters.flatMap(pick)
-  return {
-    ...result,
-    imported: ofAll(({ imported, directory }) => imported.map((policy) => ({ ...policy, directory }))),
-    staying: ofAll(({ staying, directory }) => staying.map((policy) => ({ ...policy, directory }))),
-    addedLines: ofAll(({ addedLines }) => addedLines),
-    unmatched: ofAll(({ unmatched }) => unmatched),
-    conflicts: ofAll(({ conflicts }) => conflicts),
-    warnings: ofAll(({ warnings }) => warnings),
-    absentFiles: ofAll(({ absentFiles }) => absentFiles),
-    written: [...created, ...edited].sort(),
-  }
 }

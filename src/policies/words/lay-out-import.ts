@@ -5,7 +5,7 @@ import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
-import type { ClusterImport, ImportResult } from '#policies/import/import-report'
+import type { ClusterImport, ImportResult } from '#policies/review/import-result'
 import type { LineWarning } from '#policies/source/lines-report'
 import { layOutEditedFiles } from './apply-words'
 import type { LinesLayout } from './lay-out-lines'
@@ -37,7 +37,12 @@ export function layOutImport(result: ImportResult, layout: ImportLayout): readon
     ...layOutFiles(result, layout),
     ...field(
       'Left out',
-      undeployed.length === 0 ? [] : [`The manifests of the cluster do not deploy ${joinWithLimit(undeployed, 3)}.`],
+      undeployed.length === 0
+        ? []
+        : [
+            `Nothing in the manifests of the cluster is known to deploy ${joinWithLimit(undeployed, 3)}.`,
+            'If the cluster runs such a directory, add it with policy init --manifests, and import again.',
+          ],
     ),
     ...(isDone ? layOutNextSteps(clusters.filter(({ imported }) => imported.length > 0)) : []),
     ...commandList('Finish', 'To import the shared files, name every cluster that deploys them:', [

@@ -35,10 +35,16 @@ export type ChosenCluster = {
   readonly isInPlace?: true
 }
 
-export type Reading = Pick<OpenOptions, 'charts' | 'download' | 'values' | 'snapshots' | 'parse' | 'omitsAbsentFiles'>
+export type ImportReading = Pick<
+  OpenOptions,
+  'charts' | 'download' | 'values' | 'snapshots' | 'parse' | 'omitsAbsentFiles'
+>
 
 /** Each DIR names one cluster. Those with the same name, such as the overlays `prod` of two applications, name the same one. */
-export async function chooseClusters(given: readonly string[], reading: Reading): Promise<readonly ChosenCluster[]> {
+export async function chooseClusters(
+  given: readonly string[],
+  reading: ImportReading,
+): Promise<readonly ChosenCluster[]> {
   const clusters: ChosenCluster[] = []
   for (const path of given) {
     const cluster = await chooseCluster(path, reading)
@@ -71,7 +77,7 @@ function joinClusters(first: ChosenCluster, second: ChosenCluster): ChosenCluste
 /** It accepts two versions of an object, which stop only the policies that they concern. */
 export async function openCluster(
   { root, directory, manifests }: Pick<ChosenCluster, 'root' | 'directory' | 'manifests'>,
-  reading: Reading,
+  reading: ImportReading,
 ): Promise<GroupedRepository> {
   const laterMarker = manifests && draftMarker(directory, manifests)
   return (await openPolicies(directory, { ...reading, root, laterMarker, isLenient: true }, undefined)).repository
@@ -90,7 +96,7 @@ export function isNamedBy(path: string, entry: EntryPoint, piece: Piece, { objec
   return places.some((place) => place !== undefined && isWithin(path, place))
 }
 
-async function chooseCluster(given: string, reading: Reading): Promise<ChosenCluster> {
+async function chooseCluster(given: string, reading: ImportReading): Promise<ChosenCluster> {
   if (given === '-') throw badArgument('DIR cannot be standard input; name a directory, and add --from -')
   await rejectUnreachable(given)
   const [first = given, ...others] = await findClusterDirectories(given)
@@ -135,7 +141,7 @@ async function chooseCluster(given: string, reading: Reading): Promise<ChosenClu
 }
 
 /** A plain directory that has all of Portolan's files needs no marker. The usual checks refuse any other layout. */
-async function rejectEarlierLayout(directory: string, reading: Reading): Promise<void> {
+async function rejectEarlierLayout(directory: string, reading: ImportReading): Promise<void> {
   const { earlierLayout } = (await openPolicies(directory, reading, undefined)).repository
   if (earlierLayout !== undefined) throw badArgument(`no file was changed, because ${earlierLayout}`)
 }

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { compareText } from '#base/text'
 import { deletedFile, namespaceOf } from '#policies/files/policy-manifest'
-import type { ClusterImport, ImportResult } from '#policies/import/import-report'
+import type { ClusterImport, ImportResult } from '#policies/review/import-result'
 import { hasStoredLines } from '#policies/store/workspace'
 import { relative } from '#system/paths'
 import type { ApplyFlags } from '../../apply/apply-command'

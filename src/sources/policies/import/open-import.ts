@@ -14,7 +14,7 @@ import { ownPiecesOf } from '../cluster/own-pieces'
 import { validCluster } from '../deployed-objects'
 import { type EntryPoint, type GroupedRepository, isUnplaced, piecesIn } from '../group-pieces'
 import { keyOfDeployer } from '../move/compare-deployers'
-import { type ChosenCluster, chooseClusters, isNamedBy, openCluster, type Reading } from './choose-cluster'
+import { type ChosenCluster, chooseClusters, type ImportReading, isNamedBy, openCluster } from './choose-cluster'
 import { findHostObstacle } from './choose-host'
 import { type FileUse, importCommand, pathsOfEntry, usesOfFiles } from './entry-paths'
 import { type HandwrittenPolicy, handwrittenInFiles, keyOfSource, type PolicyUse } from './find-handwritten'
@@ -32,7 +32,7 @@ export type HostedCluster = OpenedCluster & ImportWorkspace
 export async function openImport(
   given: readonly string[],
   namespaces: readonly string[],
-  reading: Reading,
+  reading: ImportReading,
 ): Promise<readonly OpenedCluster[]> {
   const clusters: OpenedCluster[] = []
   for (const chosen of await chooseClusters(given, reading)) {

@@ -15,7 +15,7 @@ import { ownPiecesOf } from '../cluster/own-pieces'
 import { type ChangedDeployer, keyOfDeployer } from '../move/compare-deployers'
 import { cannotMove, writeDraft } from '../move/draft'
 import type { Piece } from '../trace-policies'
-import type { Reading } from './choose-cluster'
+import type { ImportReading } from './choose-cluster'
 import { draftImport, type ImportedCluster, importedBy } from './draft-import'
 import type { HandwrittenPolicy } from './find-handwritten'
 import { type HostedCluster, sourceKeysOf, withObstacles } from './open-import'
@@ -25,7 +25,7 @@ export type ClusterToImport = HostedCluster & { readonly setting: LinesSetting; 
 
 export type PlannedImport = { readonly clusters: readonly ImportedCluster[]; readonly edits: PolicyFiles }
 
-export async function planImport(given: readonly ClusterToImport[], reading: Reading): Promise<PlannedImport> {
+export async function planImport(given: readonly ClusterToImport[], reading: ImportReading): Promise<PlannedImport> {
   const clusters = given.map((cluster) => ({
     ...cluster,
     ...importPolicies(cluster.workspace, cluster.found, cluster.setting),
@@ -49,7 +49,11 @@ export async function planImport(given: readonly ClusterToImport[], reading: Rea
     const problem = changed.find((one) => concerns(one, policy, cluster))?.problem
     return problem === undefined ? undefined : { kind: 'changed', problem }
   })
-  if (unchanged === undefined) throw cannotMove(changed[0]?.problem ?? '')
+  if (unchanged === undefined)
+    throw cannotMove(
+      `${changed[0]?.problem}.`,
+      'Declare a directory elsewhere with portolan policy init, and import again.',
+    )
   return planImport(unchanged, reading)
 }
 

@@ -15,7 +15,7 @@ import { cannotMove } from '../move/draft'
 import { openPolicies, type PolicyStore } from '../open-policies'
 import type { Piece } from '../trace-policies'
 import { withEditedCopy } from '../with-edited-copy'
-import type { Reading } from './choose-cluster'
+import type { ImportReading } from './choose-cluster'
 import { type ImportedCluster, importedBy } from './draft-import'
 import { keyOfSource } from './find-handwritten'
 import { sourceKeysOf } from './open-import'
@@ -23,7 +23,7 @@ import { sourceKeysOf } from './open-import'
 export async function proveImport(
   all: readonly ImportedCluster[],
   edits: PolicyFiles,
-  reading: Reading,
+  reading: ImportReading,
 ): Promise<readonly ChangedDeployer[]> {
   const clusters = all.filter(({ report }) => report.imported.length > 0)
   const [first] = clusters

@@ -29,8 +29,15 @@ export function findChangedDeployers(
   after: RenderedTree,
   { policiesOf, textOf }: Expectation,
 ): readonly ChangedDeployer[] {
-  const later = deployersOf(after)
-  return [...deployersOf(before)].flatMap(([identity, pieces]) => {
+  const [earlier, later] = [deployersOf(before), deployersOf(after)]
+  // An ApplicationSet can generate an Application for each new directory.
+  const added = [...later].flatMap(([identity, [{ by }]]) =>
+    by === undefined || earlier.has(identity)
+      ? []
+      : { pieces: [], policies: [], problem: `${by.generator ?? by.owner} would deploy ${by.path} too` },
+  )
+  if (added.length > 0) return added
+  return [...earlier].flatMap(([identity, pieces]) => {
     const others = later.get(identity) ?? []
     const changed = (problem: string, policies: readonly RawObject[] = []): ChangedDeployer => ({
       pieces,
