@@ -51,8 +51,8 @@ async function checkDecisions(session: Session, change: string, input: object): 
   if (wait === undefined) return compareDecisions(session, change, input, undefined)
   await session.undoAfter(async () => {
     await removeLinesAdmitting(session, wait)
-    // A wait follows a renamed workload. A connection that was removed with a wider line has nothing to follow.
-    const isGone = change === 'renaming' && !session.review.waiting.some(({ id }) => id === wait.id)
+    // The removal of a wider line deletes a wait inside it, whose id can end with it.
+    const isGone = !session.review.waiting.some(({ id }) => id === wait.id)
     await compareDecisions(session, change, input, isGone ? undefined : wait)
   })
 }

@@ -148,11 +148,14 @@ async function takeStep(
 function isUnlistedConflict({ probes }: SmallCluster, before: State, { args = [], decided }: Step): boolean {
   const hasConflict = (own: Decided, probe: string): boolean =>
     expectationOf({ ...own, handwritten: [] }, probe) === 'conflict'
+  // A further denial inside a conflict that a merge has brought is defeated by the same line.
+  const isNewlyDenied = (probe: string): boolean =>
+    denialsOf(decided, probe).length > denialsOf(before.decided, probe).length
   const isListed = before.review.items.some(({ choices }) => choices.some((one) => one.args.join() === args.join()))
   return (
     args.length > 0 &&
     !isListed &&
-    probes.some((probe) => hasConflict(decided, probe) && !hasConflict(before.decided, probe))
+    probes.some((probe) => hasConflict(decided, probe) && (isNewlyDenied(probe) || !hasConflict(before.decided, probe)))
   )
 }
 
