@@ -199,7 +199,7 @@ export async function startBroker(place: readonly string[], program = 'bin/porto
     '--log-level',
     'warn',
   ]
-  const child = spawn(process.execPath, [program, 'broker', '--listen', '127.0.0.1:0', ...limits, ...place], {
+  const child = spawn(process.execPath, [program, 'broker', '--insecure', '--listen', '127.0.0.1:0', ...limits, ...place], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   let output = ''

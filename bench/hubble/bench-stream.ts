@@ -121,7 +121,7 @@ async function killFiveTimes(directory: string): Promise<Row> {
 }
 
 async function withBroker<Result>(directory: string, use: (url: string) => Promise<Result>): Promise<Result> {
-  const args = ['broker', '--listen=127.0.0.1:0', `--data=${mkdtempSync(join(directory, 'broker-'))}`]
+  const args = ['broker', '--insecure', '--listen=127.0.0.1:0', `--data=${mkdtempSync(join(directory, 'broker-'))}`]
   const broker = spawn(process.execPath, ['bin/portolan.js', ...args], { stdio: ['ignore', 'pipe', 'ignore'] })
   try {
     const [greeting] = await once(broker.stdout, 'data')

@@ -165,6 +165,7 @@ export class Cluster {
       process.env.PORTOLAN_JS,
       [
         'broker',
+        '--insecure',
         '--listen',
         this.url.slice(7),
         '--kubeconfig',

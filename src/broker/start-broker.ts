@@ -189,7 +189,7 @@ function addRoutes(app: App, broker: Broker): void {
 }
 
 /** Refuses to start an unauthenticated broker on a non-loopback address unless the user opted in. */
-export function requireAuthOffLoopback({
+function requireAuthOffLoopback({
   listen,
   tokens,
   isInsecure,

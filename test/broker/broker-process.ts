@@ -26,8 +26,9 @@ export async function startProcess(
   args: readonly string[],
   env: Record<string, string> = {},
   nodeFlags: readonly string[] = [],
+  access: readonly string[] = ['--insecure'],
 ): Promise<BrokerProcess> {
-  const program = [...nodeFlags, 'bin/portolan.js', 'broker', '--listen', '127.0.0.1:0', ...args]
+  const program = [...nodeFlags, 'bin/portolan.js', 'broker', '--listen', '127.0.0.1:0', ...access, ...args]
   const child = spawn(process.execPath, program, {
     cwd: root,
     env: { ...process.env, ...env },

@@ -22,7 +22,7 @@ export async function startClockedBroker(
   checkout = '.',
 ): Promise<ClockedBroker> {
   const flags = ['--listen=127.0.0.1:0', '--log-level=warn', '--request-timeout=600', '--requests-per-minute=0']
-  const child = fork(join(checkout, 'bin/portolan.js'), ['broker', ...flags, ...args], {
+  const child = fork(join(checkout, 'bin/portolan.js'), ['broker', '--insecure', ...flags, ...args], {
     execArgv: ['--require', fileURLToPath(new URL('simulated-clock.cjs', import.meta.url))],
     env: { ...process.env, PORTOLAN_TEST_START_MS: String(startMs) },
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],

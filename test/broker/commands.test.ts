@@ -251,7 +251,6 @@ test.each([
   [['flows', '--port', 'http'], /--port must be a port/],
   [['flows', '--not', 'nothing'], /--not nothing: write FILTER=VALUE/],
   [['flows', '--limit', '0'], /not a positive integer/],
-  [['broker', '--listen', '0.0.0.0:0', '--data', ':memory:'], /no token is set/],
   [['broker', '--listen', 'here'], /--listen here: write IP:PORT/],
   [['broker', '--data', 'x', '--database', 'postgres://y'], /leave one out/],
   [['broker', '--database', 'mysql://root:secret@x/y'], /mysql:\/\/root:…@x\/y: write postgres:/],

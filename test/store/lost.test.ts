@@ -21,7 +21,7 @@ function startBroker(data: string): Run {
       errors += text
     },
   }
-  const ended = runPortolan(['broker', '--data', data, '--listen', '127.0.0.1:0'], io)
+  const ended = runPortolan(['broker', '--insecure', '--data', data, '--listen', '127.0.0.1:0'], io)
   return { said, ended, errors: () => errors }
 }
 

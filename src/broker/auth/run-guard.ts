@@ -1,12 +1,11 @@
 /** The guard of a server that a command runs on loopback, which every other user of the machine can reach too. */
 
-import { randomBytes } from 'node:crypto'
 import { type AccessGuard, isLoopbackName } from './access'
-import { buildTokenRegistry, scopesByTokenFlag } from './tokens'
+import { buildTokenRegistry, createToken, scopesByTokenFlag } from './tokens'
 
 /** Creates a token for one run. Put it into the fragment of the printed URL, which a browser sends to no server. */
 export function createRunGuard(): { readonly guard: AccessGuard; readonly token: string } {
-  const token = randomBytes(24).toString('base64url')
+  const token = createToken()
   const tokens = buildTokenRegistry([
     { source: 'the token of this run', value: token, scopes: scopesByTokenFlag.admin },
   ])

@@ -1,14 +1,11 @@
 /** Takes the broker's tokens from a Kubernetes Secret, and creates those that it lacks. */
 
-import { randomBytes } from 'node:crypto'
 import { Failure } from '#base/failure'
 import { recordOf } from '#base/json'
 import { type ClusterClient, httpStatusOf } from '#sources/cluster/client'
-import { type ConfiguredToken, type Scope, scopesByTokenFlag } from './tokens'
+import { type ConfiguredToken, createToken, scopesByTokenFlag, tokenScopes } from './tokens'
 
 export type SecretName = { readonly namespace: string; readonly name: string }
-
-const keys = Object.keys(scopesByTokenFlag) as readonly Scope[]
 
 export async function tokensOfSecret(client: ClusterClient, secret: SecretName): Promise<readonly ConfiguredToken[]> {
   const data = await fillSecret(client, secret).catch((error: unknown) => {
@@ -16,7 +13,7 @@ export async function tokensOfSecret(client: ClusterClient, secret: SecretName):
     // Another replica has written its tokens first.
     return fillSecret(client, secret)
   })
-  return keys.map((key) => ({
+  return tokenScopes.map((key) => ({
     source: `the key ${key} of Secret ${secret.namespace}/${secret.name}`,
     value: Buffer.from(String(data[key]), 'base64').toString().trim(),
     scopes: scopesByTokenFlag[key],
@@ -33,9 +30,9 @@ async function fillSecret(
   if (secret === undefined)
     throw new Failure('usage.bad-argument', `Secret ${namespace}/${name} does not exist; create it, with no data`)
   const present = recordOf(secret.data)
-  const missing = keys.filter((key) => !present[key])
+  const missing = tokenScopes.filter((key) => !present[key])
   if (missing.length === 0) return present
-  const data = { ...present, ...Object.fromEntries(missing.map((key) => [key, btoa(randomBytes(20).toString('hex'))])) }
+  const data = { ...present, ...Object.fromEntries(missing.map((key) => [key, btoa(createToken())])) }
   await client.update(path, { ...secret, data })
   return data
 }

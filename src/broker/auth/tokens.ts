@@ -1,5 +1,5 @@
 /** Bearer tokens, their scopes, and constant-time lookup. */
-import { createHash, timingSafeEqual } from 'node:crypto'
+import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import { badArgument } from '#base/failure'
 import { joinWithLimit } from '#base/text'
 
@@ -33,6 +33,12 @@ export const scopesByTokenFlag: Readonly<Record<Scope, readonly Scope[]>> = {
   read: ['read'],
   ingest: ['ingest', 'read'],
   admin: ['admin', 'ingest', 'read'],
+}
+
+export const tokenScopes = Object.keys(scopesByTokenFlag) as readonly Scope[]
+
+export function createToken(): string {
+  return randomBytes(20).toString('hex')
 }
 
 export function tokensOfEnvironment(

@@ -9,15 +9,18 @@ import {
   type ConfiguredToken,
   type Scope,
   scopesByTokenFlag,
+  tokenScopes,
   tokensOfEnvironment,
 } from '#broker/auth/tokens'
 import { systemClock } from '#broker/clock'
 import { hidePasswords, type Logger, type LogLevel, openLog } from '#broker/log'
 import { numericSettingSpecs, readSettings, type SettingFlags, type SettingName } from '#broker/settings'
-import { type BrokerOptions, requireAuthOffLoopback, startBroker } from '#broker/start-broker'
+import { type BrokerOptions, startBroker } from '#broker/start-broker'
 import { limitCompilerMemory } from '#broker/store/engines/compiler-memory'
 import { openStore } from '#broker/store/open-store'
 import type { Store } from '#broker/store/store'
+import { shellCommand } from '#base/shell-command'
+import { join } from '#system/paths'
 import { gather } from '#cli/options'
 import type { ObjectFeed } from '#sources/object-feed'
 import type { CommandContext, ExitCode } from '../command'
@@ -28,6 +31,7 @@ import { openFeed } from '../ui/open-feed'
 import { version } from '../version'
 import { type AccessFlags, addAccessOptions, certificateOf, connectClusterFor, readTokenSecret } from './access-options'
 import { type ChosenDatabase, chooseDatabase, type DatabaseFlags, defaultDataDirectory } from './choose-database'
+import { tokensOfDirectory } from './directory-tokens'
 import { readToken } from './read-token'
 import { parseListenAddress, waitForInterrupt } from './serving'
 
@@ -41,25 +45,24 @@ type BrokerFlags = AccessFlags &
   } & Readonly<Record<string, unknown>>
 
 const settingNames = Object.keys(numericSettingSpecs) as readonly SettingName[]
-const scopes = Object.keys(scopesByTokenFlag) as readonly Scope[]
 
 export function addBroker(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('broker')
     .description('Run the flow storage and query server')
-    .option('--listen <ip:port>', 'Listen address; beyond loopback a token is required', '127.0.0.1:8090')
-    .option('--data <dir>', `Directory of the embedded database (default: ${defaultDataDirectory})`)
+    .option('--listen <ip:port>', 'Listen address', '127.0.0.1:8090')
+    .option('--data <dir>', `Directory of the embedded database and the tokens (default: ${defaultDataDirectory})`)
     .option('--database <url>', 'PostgreSQL URL (or DATABASE_URL, which is not visible in ps)')
     .option('--reset-unreadable-data', 'If the embedded database is damaged, set its files aside and start empty')
     .option('--distribute', 'Shard flows over Citus workers; converts an existing database')
     .option('--read-only', 'Serve queries only, for example from a PostgreSQL replica')
-    .option('--insecure', 'Listen beyond loopback without any token')
+    .option('--insecure', 'Create no tokens, so that anyone who can connect may read and write')
     .option('--allow-origin <origin>', 'Allow web pages of this origin, or * for all (repeatable)', gather)
   addFromOption(addAccessOptions(command))
     .option('--watch-cluster', 'Watch policies, Services, pods and nodes, for the web UI and to detect deleted nodes')
     .option('--kubeconfig <file>', 'Kubeconfig of the cluster to watch (implies --watch-cluster)')
     .option('--context <name>', 'Kubeconfig context to watch (implies --watch-cluster)')
-  for (const scope of scopes) {
+  for (const scope of tokenScopes) {
     command
       .option(`--token-${scope} <token>`, `Token that may ${doings[scope]} (visible in ps)`)
       .option(`--token-${scope}-file <file>`, `File with the ${scope} token (or BROKER_TOKEN_${scope.toUpperCase()})`)
@@ -118,13 +121,12 @@ async function runBroker(
   const listen = parseListenAddress(flags.listen)
   const log = openLog(io.err, flags.logLevel)
   const { settings, warnings } = readSettings(process.env, flagsOf(flags))
-  const tokens = buildTokenRegistry([
+  const given = buildTokenRegistry([
     ...tokensOfEnvironment(process.env),
     ...tokensOfFlags(flags),
     ...(await readTokenSecret(io, flags)),
   ])
-  for (const warning of [...warnings, ...tokens.warnings]) log.warn(warning)
-  requireAuthOffLoopback({ listen, tokens, authCluster, isInsecure: flags.insecure === true })
+  for (const warning of [...warnings, ...given.warnings]) log.warn(warning)
   const certificate = certificateOf(flags)
   const place = chooseDatabase(flags, settings)
   // By default V8 lets the heap grow to four times its live size between collections.
@@ -133,6 +135,8 @@ async function runBroker(
   const interrupted = waitForInterrupt()
   const store = await openPatiently(place, log)
   try {
+    // The store has refused a mistyped directory by now.
+    const tokenDirectory = given.isOpen && !authCluster && !flags.insecure ? tokenDirectoryOf(flags) : undefined
     const broker = await startBroker({
       listen,
       store,
@@ -142,7 +146,7 @@ async function runBroker(
       trustedProxies: flags.trustProxy,
       isReadOnly: flags.readOnly,
       settings,
-      tokens,
+      tokens: tokenDirectory === undefined ? given : buildTokenRegistry(tokensOfDirectory(tokenDirectory)),
       isInsecure: flags.insecure === true,
       allowedOrigins: flags.allowOrigin ?? [],
       version,
@@ -150,6 +154,7 @@ async function runBroker(
       log,
     })
     io.out(startLine(broker.url, place, store))
+    if (tokenDirectory !== undefined) io.out(tokenLines(broker.url, tokenDirectory))
     for (const notice of store.notices) io.out(`${notice}\n`)
     const ending = await Promise.race([interrupted, store.lost])
     if (typeof ending === 'string') log.info({ signal: ending }, 'the broker is stopping')
@@ -160,6 +165,11 @@ async function runBroker(
     await store.close()
     throw error
   }
+}
+
+/** A database that has no directory leaves the default one to the tokens. */
+function tokenDirectoryOf({ data }: BrokerFlags): string {
+  return data === undefined || data === ':memory:' ? defaultDataDirectory : data
 }
 
 function flagsOf(flags: BrokerFlags): SettingFlags {
@@ -173,7 +183,7 @@ function textOf(flags: BrokerFlags, flag: string): string | undefined {
 }
 
 function tokensOfFlags(flags: BrokerFlags): readonly ConfiguredToken[] {
-  return scopes.flatMap((scope) => {
+  return tokenScopes.flatMap((scope) => {
     const [plain, file] = [`token-${scope}`, `token-${scope}-file`]
     const [value, path] = [textOf(flags, plain), textOf(flags, file)]
     return [
@@ -209,4 +219,10 @@ function startLine(url: string, { name }: ChosenDatabase, { engine }: Store): st
   const kind = engine === 'postgres' ? 'PostgreSQL ' : ''
   // Programs parse this startup line to learn the port, so its wording must not change.
   return `portolan broker ${version} answers on ${url} (API at ${url}/docs); database: ${kind}${name}\n`
+}
+
+function tokenLines(url: string, directory: string): string {
+  return `Every request needs a token. ${directory} has read.token, ingest.token and admin.token. For example:
+  ${shellCommand`portolan flows --broker ${url} --token-file ${join(directory, 'read.token')}`}
+`
 }

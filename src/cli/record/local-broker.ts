@@ -1,11 +1,10 @@
 /** The chart's broker and the controller's three reporters, on this machine and for the time of one recording. */
 
-import { randomBytes } from 'node:crypto'
 import { setFlagsFromString } from 'node:v8'
 import { reportNamespaces } from '#agent/controller/report-namespaces'
 import { reportServices } from '#agent/controller/report-services'
 import { reportWorkloads } from '#agent/controller/report-workloads'
-import { buildTokenRegistry, scopesByTokenFlag } from '#broker/auth/tokens'
+import { buildTokenRegistry, createToken, scopesByTokenFlag } from '#broker/auth/tokens'
 import { systemClock } from '#broker/clock'
 import { openLog } from '#broker/log'
 import { readSettings } from '#broker/settings'
@@ -79,7 +78,7 @@ type StoreSetting = BrowserReview & Pick<BrokerOptions, 'store' | 'objects' | 'c
 async function serveStore(io: Io, setting: StoreSetting): Promise<LocalBroker> {
   const { store, clock } = setting
   const { settings } = readSettings({})
-  const [readToken, ingestToken] = [newToken(), newToken()]
+  const [readToken, ingestToken] = [createToken(), createToken()]
   const broker = await startBroker({
     ...setting,
     // The default port would make other commands take this broker for the cluster's.
@@ -108,8 +107,4 @@ async function serveStore(io: Io, setting: StoreSetting): Promise<LocalBroker> {
     },
     stop: broker.stop,
   }
-}
-
-function newToken(): string {
-  return randomBytes(24).toString('base64url')
 }

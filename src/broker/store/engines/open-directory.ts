@@ -12,7 +12,7 @@ import { makeRoomToStart, roomOf } from './volume'
 export type OpenedEmbeddedDatabase = { readonly engine: Engine; readonly notices: readonly string[] }
 
 const databaseNames = /^(PG_VERSION|base|global|pg_\w+(\.conf)?|postgresql(\.auto)?\.conf|postmaster\.pid)$/
-const otherNames = /^(lost\+found|portolan\.(lock.*|initializing)|unreadable-.+)$/
+const otherNames = /^(lost\+found|portolan\.(lock.*|initializing)|unreadable-.+|(read|ingest|admin)\.token)$/
 /** The PostgreSQL major version of PGlite 0.5. */
 const ownVersion = '18'
 /** A WAL segment is 16 MB. */
