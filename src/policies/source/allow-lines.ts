@@ -65,7 +65,7 @@ export function allowLines(
     if (line.id === stated.id && names.length > 0 && isStatedRow(row))
       return { fields: { for: [...new Set([...(row.fields.get('for')?.split(',') ?? []), ...names])].join() } }
     if (!isOwn(line) || line.id === stated.id) return undefined
-    if (line.verb === 'wait') return answerOf({ date: setting.today, reason: reason ?? line.reason })
+    if (line.verb === 'wait') return answerOf({ date: setting.today, reason })
     return reason === undefined ? undefined : { fields: { reason } }
   })
 

@@ -86,15 +86,17 @@ function storeAnswers(before: Listing, after: ClusterAssessment, choices: Choice
   const shared = new Set(inherited.flatMap((file) => parseDecisionsOf(file).waits.map(({ id }) => id)))
   const texts = heldViewsOf(after, namespaces).flatMap((view) => {
     const { namespace, owner: answeredBy } = view
-    const own = answers.flatMap((item) => (namespacesOfAnswer(item).includes(namespace) ? item.id : []))
-    const factsOf = ({ verb, by, id, waitId = id, reason }: LineFacts): Partial<LineFacts> | undefined => {
+    const own = answers.filter((item) => namespacesOfAnswer(item).includes(namespace))
+    const factsOf = ({ verb, by, id, waitId = id }: LineFacts): Partial<LineFacts> | undefined => {
       if (by === 'answer' && ask.includes(waitId)) return { by: 'id', answeredBy: undefined }
-      if (verb !== 'wait' || !own.includes(waitId)) return undefined
+      const item = verb === 'wait' ? own.find((one) => one.id === waitId) : undefined
+      if (item === undefined) return undefined
       return {
         verb: 'allow',
         by: 'answer',
         date,
-        reason: reasons.get(waitId) ?? reason,
+        // The reason of the wait is the asker's.
+        reason: offersOf(item).flatMap((offer) => reasons.get(offer.id) ?? [])[0],
         answeredBy,
         subjects: undefined,
       }

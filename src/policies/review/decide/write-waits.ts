@@ -94,7 +94,7 @@ export function withoutWaits(assessment: ClusterAssessment, answered: readonly W
     if (!isOfEnded(facts)) return undefined
     const subjects = facts.subjects?.filter((text) => !isEnded(text))
     if (lasting.has(facts.waitId ?? facts.id)) return { subjects: subjects?.length ? subjects : undefined }
-    return { verb: 'allow', hasSharedLabels: false, subjects: undefined }
+    return { verb: 'allow', reason: undefined, hasSharedLabels: false, subjects: undefined }
   }
   const changes = heldViewsOf(assessment, heldNamespacesOf(assessment)).flatMap((view) => {
     const lines = linesOfView(view)
