@@ -101,21 +101,29 @@ async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: QueryI
   if (!hasFlows && (flags.since ?? flags.until) !== undefined) throw badArgument('--since and --until require --broker')
   // Flows already identify their peers, so Kubernetes objects are read only if a flag asks for them.
   const hasObjects = flags.from !== undefined || flags.declared === true || selectsLiveCluster(flags)
-  const source = !hasFlows
-    ? undefined
-    : await openFlowSource(io, flags, {
-        objects: flags.from ?? [],
-        isAddedUp: true,
-        remembers: true,
-        // The DNS rule depends on the cluster's DNS pods, which may not appear in any flow.
-        needsOnlyRelatedPods: !hasObjects && !flags.allowDns,
-        ...(choice.namespace !== undefined && { namespace: choice.namespace }),
-      })
+  const scope = {
+    objects: flags.from ?? [],
+    isAddedUp: true,
+    remembers: true,
+    // The DNS rule depends on the cluster's DNS pods, which may not appear in any flow.
+    needsOnlyRelatedPods: !hasObjects && !flags.allowDns,
+    ...(choice.namespace !== undefined && { namespace: choice.namespace }),
+  }
+  const source = hasFlows ? await openFlowSource(io, flags, scope) : undefined
+  const { since, until, ...unlimited } = flags
+  // The source of the range has printed the warnings.
+  const whole =
+    (since ?? until) === undefined ? undefined : await openFlowSource({ ...io, err: () => undefined }, unlimited, scope)
   // Dependencies are declared in the kinds that `check` reads.
   const wanted = flags.declared ? ({ command: 'check', broker: flags } as const) : ({ command: 'generate' } as const)
   const objects = hasObjects ? await readObjects(io, flags, wanted) : undefined
   const decisionsIn = [...(flags.from ?? []), ...[flags.outputDir ?? []].flat().filter((path) => existsSync(path))]
-  const query = queryGenerate(await buildQueryContext(io, flags, { objects, decisionsIn }), request, source?.directory)
+  const query = queryGenerate(
+    await buildQueryContext(io, flags, { objects, decisionsIn }),
+    request,
+    (whole ?? source)?.directory,
+  )
+  await whole?.read(query.addRecord)
   const { result, generated, findings, status } = query.finish((await source?.read(query.add)) ?? [])
   printFindings(io, [...findings, ...result.findings])
   if (generated.proof.faults.length > 0) return reportFaults(io, generated)

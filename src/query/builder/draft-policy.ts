@@ -19,7 +19,10 @@ type Inputs = {
   readonly context: Context
   readonly directory: DirectoryIndex
   readonly manifests: readonly RawObject[]
+  /** The whole record. */
   readonly flows: readonly ObservedFlow[]
+  /** The flows of the time range, from which the rules are drafted. */
+  readonly inRange?: readonly ObservedFlow[]
   readonly captureGaps?: readonly Finding[]
 }
 
@@ -42,7 +45,8 @@ export function draftPolicy(
     { kind, workload, merge, recycledIps, declared, allowDns: true, fqdn: fqdn && kind === 'ciliumnetworkpolicy' },
     inputs.directory,
   )
-  query.add(inputs.flows)
+  query.add(inputs.inRange ?? inputs.flows)
+  if (inputs.inRange !== undefined) query.addRecord(inputs.flows)
   const { result, findings } = query.finish(inputs.captureGaps ?? [])
   const [policy] = result.policies
   if (policy === undefined) {

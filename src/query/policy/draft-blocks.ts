@@ -34,12 +34,8 @@ export function withholdBlocked(
 ): BlockedFacts {
   const blocked = new Map<ObservedConnection, IntendedBlock>()
   if (finder === undefined) return blocked
-  const { ends } = collector
-  const evaluator = createFlowEvaluator(preparedPoliciesOf(withoutPolicies(context)).base, ends.index, ends)
-  for (const fact of collectedConnections(collector)) {
-    const block = fact.isAllowed
-      ? endpointPairsOfConnection(evaluator, fact).map(finder.ofPair).find(Boolean)
-      : undefined
+  for (const [fact, pairs] of allowedPairsOf(context, collector)) {
+    const block = pairs.map(finder.ofPair).find(Boolean)
     if (block === undefined) continue
     blocked.set(fact, block)
     withhold(fact)
@@ -55,15 +51,23 @@ export function withholdNeeds(
   needs: ReadonlySet<Need>,
 ): void {
   if (needs.size === 0) return
-  const { ends } = collector
   const keys = new Set([...needs].map(({ key }) => key))
   const sources = needSourcesOf(context, evidence)
-  const evaluator = createFlowEvaluator(preparedPoliciesOf(withoutPolicies(context)).base, ends.index, ends)
-  for (const fact of collectedConnections(collector)) {
-    const pairs = fact.isAllowed ? endpointPairsOfConnection(evaluator, fact) : []
+  for (const [fact, pairs] of allowedPairsOf(context, collector)) {
     // A call to a Service stays if it is usual for one of the backends.
     if (pairs.length > 0 && pairs.every((pair) => keys.has(needOfPair(sources, pair).key))) withhold(fact)
   }
+}
+
+/** Returns the ends of each connection that has worked. */
+export function allowedPairsOf(
+  context: Context,
+  collector: FlowCollector,
+): ReadonlyMap<ObservedConnection, readonly EndpointPair[]> {
+  const { ends } = collector
+  const evaluator = createFlowEvaluator(preparedPoliciesOf(withoutPolicies(context)).base, ends.index, ends)
+  const allowed = [...collectedConnections(collector)].filter(({ isAllowed }) => isAllowed)
+  return new Map(allowed.map((fact) => [fact, endpointPairsOfConnection(evaluator, fact)]))
 }
 
 function withhold(fact: ObservedConnection): void {

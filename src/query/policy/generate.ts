@@ -58,6 +58,7 @@ import {
 } from './draft-blocks'
 import { findUnusual, reportChanging, reportUnusual, unexplainedAmong } from './draft-findings'
 import { proposedNeeds } from './proposed-needs'
+import { unusualInRange } from './unusual-in-range'
 
 export type GenerateRequest = {
   readonly kind: PolicyKind
@@ -91,6 +92,11 @@ export type GenerateResult = {
   readonly coverage: Coverage
 }
 
+type GenerateQuery = FlowQuery<Report<GenerateResult> & { readonly generated: GenerationResult }> & {
+  /** Takes the whole record, if `add` gets only the flows of a time range. It decides which connections are usual. */
+  readonly addRecord: (flows: readonly ObservedFlow[]) => void
+}
+
 /** With one of these, the drafts cut a known connection, or leave open what must be closed. */
 const failingCodes: readonly string[] = [
   'generate.unexplained',
@@ -105,7 +111,7 @@ export function queryGenerate(
   given: Context,
   request: GenerateRequest,
   directory: Directory = emptyDirectory,
-): FlowQuery<Report<GenerateResult> & { readonly generated: GenerationResult }> {
+): GenerateQuery {
   const choice = targetChoiceOf(request)
   if (request.fqdn === true && request.kind !== 'ciliumnetworkpolicy') {
     throw badRequest('a NetworkPolicy cannot match DNS names; generate a ciliumnetworkpolicy instead')
@@ -119,7 +125,12 @@ export function queryGenerate(
     request.fqdn ?? (request.kind === 'ciliumnetworkpolicy' && ciliumSettingsOf(given.cluster).hasL7Proxy)
   const recorded = createRecordedPeriod()
   let context = given
+  let wholeRecord: typeof collection | undefined
   return {
+    addRecord(flows) {
+      wholeRecord ??= collectEvidence(given, { namespace: choice.namespace }, known)
+      wholeRecord.add(flows)
+    },
     add: (flows) => {
       context = withEngineOfFlows(context, flows)
       extendRecordedPeriod(recorded, flows)
@@ -129,10 +140,20 @@ export function queryGenerate(
     finish: (parseFindings) => {
       const { period } = recorded
       const evidence = assumeProbes(collection.finish(parseFindings))
-      const needs = buildNeeds(request.kind === 'ciliumnetworkpolicy' ? withCilium(context) : context, evidence)
+      const withEngine = request.kind === 'ciliumnetworkpolicy' ? withCilium(context) : context
+      const needs = buildNeeds(withEngine, evidence)
       const finder = createBlockFinder(context, () => evidence)
       const withheld = withholdBlocked(context, collector, finder)
-      const unusual = findUnusual(evidence, needs, finder)
+      const whole = wholeRecord && assumeProbes(wholeRecord.finish(parseFindings))
+      const unusual =
+        whole === undefined
+          ? findUnusual(evidence, needs, finder)
+          : unusualInRange(
+              context,
+              collector,
+              { evidence, needs },
+              { evidence: whole, needs: buildNeeds(withEngine, whole) },
+            )
       const unexplained = unexplainedAmong(unusual)
       withholdNeeds(context, collector, evidence, unexplained)
       const isPermitted = (need: Need): boolean =>

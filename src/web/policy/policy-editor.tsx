@@ -47,7 +47,7 @@ export function PolicyEditor({ draft, target, variant }: Props): ReactNode {
     // The default would serialize the YAML on every render, and a generated draft can have thousands of rules.
     queryKeyHashFn: () => `${JSON.stringify(['review', target, range, declared])}${yaml}`,
     queryFn: (): Promise<PolicyReview> =>
-      bodyOf(api.POST('/api/v1/builder/review', { params: { query: { target, declared, ...range } }, body: { yaml } })),
+      bodyOf(api.POST('/api/v1/builder/review', { params: { query: { target, declared } }, body: { yaml } })),
     // Skip the deep comparison with the previous review: it has thousands of flows, and the comparison saves no rendering.
     structuralSharing: false,
   })

@@ -53,7 +53,7 @@ export function PolicyImpact({
           </p>
         )}
       </div>
-      {hasFlows && <small>The counts cover whole UTC days, so they can exceed those of the time range in Flows.</small>}
+      {hasFlows && <small>The time range chooses the rules. The draft is checked against all recorded traffic.</small>}
       {denied.count > 0 && (
         <section aria-label="Would be denied">
           <h3>Would be denied</h3>
