@@ -32,7 +32,7 @@ export type FlowCondition =
   /** A CIDR such as `10.0.0.0/8`. An invalid CIDR matches nothing. */
   | { readonly field: 'cidr'; readonly side: FlowSide; readonly cidr: string }
   /** The destination port: the pod's port in an ingress row, and the peer's in an egress row. */
-  | { readonly field: 'port'; readonly port: number }
+  | { readonly field: 'port'; readonly port: number; readonly protocol?: string }
   /** The protocol and the decision are case-insensitive. */
   | { readonly field: 'protocol'; readonly protocol: string }
   | { readonly field: 'decision'; readonly decision: string }

@@ -34,7 +34,10 @@ function fits(condition: FlowCondition, flow: StoredFlow): boolean {
     case 'reporter':
       return flow.pod.name === condition.name && (condition.namespace ?? flow.pod.namespace) === flow.pod.namespace
     case 'port':
-      return targetPort(flow) === condition.port
+      return (
+        targetPort(flow) === condition.port &&
+        fits({ field: 'protocol', protocol: condition.protocol ?? flow.protocol }, flow)
+      )
     case 'protocol':
       return flow.protocol.toUpperCase() === condition.protocol.toUpperCase()
     case 'decision':

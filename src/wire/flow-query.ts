@@ -38,7 +38,7 @@ const flowWords: Readonly<Record<string, FilterWord>> = {
     meaning: 'The DNS name that the client resolved',
     read: (name) => ({ field: 'dns-name', name: name.toLowerCase().replace(/\.$/, '') }),
   },
-  port: { meaning: 'Destination port', read: readPort },
+  port: { meaning: 'Destination port, such as 5432 or 5432/TCP', read: readPort },
   protocol: { meaning: 'Protocol, such as TCP or UDP', read: (protocol) => ({ field: 'protocol', protocol }) },
   verdict: { meaning: 'ALLOW, DROP or AUDIT', read: (decision) => ({ field: 'decision', decision }) },
   direction: { meaning: 'ingress or egress, relative to the reporting pod', read: readDirection },
@@ -177,8 +177,10 @@ function readAddress(text: string, side: FlowSide): FlowCondition | string {
 }
 
 function readPort(text: string): FlowCondition | string {
-  const port = parsePort(text)
-  return port === undefined ? 'must be a port from 0 to 65535' : { field: 'port', port }
+  const [, number = text, protocol] = /^(\d+)\/(tcp|udp|sctp)$/i.exec(text) ?? []
+  const port = parsePort(number)
+  if (port === undefined) return 'must be a port from 0 to 65535, such as 5432 or 5432/TCP'
+  return { field: 'port', port, ...(protocol !== undefined && { protocol }) }
 }
 
 function readDirection(text: string): FlowCondition | string {

@@ -58,6 +58,7 @@ export function failureFinding(
       port: failure.port,
       protocol: failure.protocol,
       ...countsOf(failure),
+      ...(failure.health?.state === 'intermittent' && { isIntermittent: true }),
     },
     causeId: causeIdOf(context, { failure, diagnosis, services }),
   }

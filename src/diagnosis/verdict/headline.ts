@@ -114,13 +114,18 @@ function behindTarget({ title, workload }: Question, { cause, verdict, way = [] 
   const call = verdict?.ends.resolution
   const target = call ? targetNameOf(call) : (cause.finding.connection?.target.replace('/svc/', '/') ?? 'a dependency')
   const isFailed = cause.status === 'failed'
+  const isIntermittent = cause.finding.connection?.isIntermittent
   if (workload !== undefined && way.length <= (call ? 1 : 0))
-    return `${title} ${isFailed ? 'cannot' : 'may not'} reach ${target}: ${what}`
+    return `${title} ${!isFailed ? 'may not reach' : isIntermittent ? verbOf(cause) : 'cannot reach'} ${target}: ${what}`
   const caller = call ? clientNameOf(call) : (cause.finding.connection?.client ?? 'a server behind it')
-  return `${title} ${isFailed ? 'fails' : 'may fail'}, because ${caller} ${verbOf(cause)} ${target}: ${what}`
+  return `${title} ${isFailed && !isIntermittent ? 'fails' : 'may fail'}, because ${caller} ${verbOf(cause)} ${target}: ${what}`
 }
 
-const verbOf = ({ stage }: Placed['cause']): string => (stage === 'response' ? 'fails to call' : 'cannot reach')
+function verbOf({ stage, finding }: Placed['cause']): string {
+  if (finding.code === 'flow.degraded') return 'has trouble calling'
+  if (finding.connection?.isIntermittent) return 'sometimes fails to call'
+  return stage === 'response' ? 'fails to call' : 'cannot reach'
+}
 
 function describeFailedRequests({ symptom }: Question, { share, httpStatus, isStatusSeen }: Outcome): string {
   if (share !== undefined)

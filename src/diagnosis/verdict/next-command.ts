@@ -62,7 +62,8 @@ function recordCommand(
 ): string {
   if (moment === undefined) return shellCommand`portolan who ${host} --at ${printTime(time)}`
   const [pod] = located.client?.pods ?? call?.backends ?? []
-  const end = canonicalIp(host) ?? (pod ? workloadIdOfPod(pod.meta) : 'TARGET')
+  const service = call?.name && `${call.name.namespace}/svc/${call.name.name}`
+  const end = canonicalIp(host) ?? (pod ? workloadIdOfPod(pod.meta) : (service ?? (host || 'TARGET')))
   const command = shellCommand`portolan flows ${end} --since ${printTime(time - momentMs)} --until ${printTime(time + momentMs)}`
   if (moment.broker === '') return `${command} --broker`
   return moment.broker === undefined ? command : command + shellCommand` --broker ${moment.broker}`

@@ -52,6 +52,8 @@ export type ExplainFinding = Finding & {
     /** The parts of `observation` without its ends and its time. `details` is empty, or continues `counts`. */
     readonly counts: string
     readonly details: string
+    /** Set if some of the connections work. */
+    readonly isIntermittent?: true
   }
 }
 

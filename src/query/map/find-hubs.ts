@@ -2,6 +2,9 @@
 import { groupBy } from '#base/group-by'
 import { hasFailure, type MapEdge, type MapNode, type NetworkMap } from './network-map'
 
+/** A hub with the side `from` is the client of its connections. */
+export type Hub = Pick<MapNode, 'id' | 'name'> & { readonly sides: readonly Side[] }
+
 const minNamespaces = 8
 const maxHubs = 8
 /** A graph with at most this many links is readable without turning hubs into badges. */
@@ -14,7 +17,7 @@ const maxPlainLinks = 30
 export function findHubs(
   { nodes, edges }: NetworkMap,
   isExempt: (node: MapNode) => boolean,
-): { readonly hubs: readonly MapNode[]; readonly hubOf: (edge: MapEdge) => number } {
+): { readonly hubs: readonly Hub[]; readonly hubOf: (edge: MapEdge) => number } {
   const namespaces = new Map(nodes.map(({ id, namespace }) => [id, namespace]))
   const min = Math.max(minNamespaces, new Set(namespaces.values()).size / 2)
   const reachesMost = (side: Side, other: Side): ReadonlySet<string> => {
@@ -29,6 +32,7 @@ export function findHubs(
     .filter((node) => node.namespace !== null && !isExempt(node) && (isHub('from', node.id) || isHub('to', node.id)))
     .sort((a, b) => a.id.localeCompare(b.id))
     .slice(0, maxHubs)
+    .map(({ id, name }) => ({ id, name, sides: (['from', 'to'] as const).filter((side) => isHub(side, id)) }))
   const hubOf = (edge: MapEdge): number =>
     hubs.length === 0 || hasFailure(edge)
       ? -1

@@ -1,7 +1,7 @@
 /** Compares the declared map with recorded traffic: what is declared but unused, and what is used but undeclared. */
 import { groupBy } from '#base/group-by'
 import type { DeclaredMap } from './declared-map'
-import { hasFailure, type MapEdge, type MapNode, type NetworkMap } from './network-map'
+import { type MapEdge, type MapNode, type NetworkMap, sumEdges } from './network-map'
 
 /** `isComplete` is false if the observed map lacks some flows, which then proves nothing unused. */
 export function joinUsage(declared: DeclaredMap, observed: NetworkMap, isComplete: boolean): NetworkMap {
@@ -46,7 +46,8 @@ export function joinUsage(declared: DeclaredMap, observed: NetworkMap, isComplet
   const used = new Set(matched.flatMap(({ flows }) => flows))
   const usedFields = new Set(matched.flatMap(({ edge, flows }) => (flows.length > 0 ? fieldsOf(edge) : [])))
   const edges = matched.flatMap(({ edge, flows }): readonly MapEdge[] => {
-    if (flows.length > 0) return [withFlows(edge, flows)]
+    const [first, ...others] = flows
+    if (first !== undefined) return [withFlows(edge, sumEdges([first, ...others]))]
     // An address without a port stands for every port of its Service, and the flows show which one it means.
     if (edge.problem === undefined && fieldsOf(edge).every((field) => usedFields.has(field))) return []
     if (!isComplete || mayBeUsed(edge)) return [edge]
@@ -68,23 +69,15 @@ export function joinUsage(declared: DeclaredMap, observed: NetworkMap, isComplet
 const fieldsOf = ({ from, to, declaredBy = [] }: MapEdge): readonly string[] =>
   declaredBy.map((field) => `${from}>${to} ${field}`)
 
-function withFlows(edge: MapEdge, flows: readonly MapEdge[]): MapEdge {
-  const sum = (count: (one: MapEdge) => number): number => flows.reduce((total, one) => total + count(one), 0)
-  const [connections, dropped] = [sum((one) => one.connections), sum((one) => one.dropped)]
-  const main =
-    flows.find((one) => one.isFailing) ?? flows.find(hasFailure) ?? flows.find((one) => one.dropped > 0) ?? flows[0]
-  const recorded = dropped === 0 ? 'allowed' : dropped === connections ? 'dropped' : 'mixed'
+function withFlows(edge: MapEdge, recorded: MapEdge): MapEdge {
   const { reasons: _doubt, ...rest } = edge
   return {
     ...rest,
-    ...main,
+    ...recorded,
     from: edge.from,
     to: edge.to,
     ...(edge.port !== 'any port' && { port: edge.port }),
-    verdict: edge.verdict === 'dropped' ? 'dropped' : recorded,
-    connections,
-    dropped,
-    bytes: flows.every(({ bytes }) => bytes === null) ? null : sum(({ bytes }) => bytes ?? 0),
+    ...(edge.verdict === 'dropped' && { verdict: 'dropped' }),
     usage: 'used',
   }
 }

@@ -21,7 +21,31 @@ export type MapEdge = Readonly<Omit<MapEdgeRecord, 'cause' | 'failure'> & { caus
 export const isBroken = ({ problem }: Pick<MapEdge, 'problem'>): boolean =>
   problem !== undefined && problem.severity !== 'info'
 
-export const hasFailure = (edge: MapEdge): boolean => (edge.dropped > 0 && edge.hasRecovered !== true) || isBroken(edge)
+/** A slow edge has a cause, although none of its connections has failed. */
+export const hasFailure = (edge: MapEdge): boolean =>
+  ((edge.dropped > 0 || edge.cause !== undefined) && edge.hasRecovered !== true) || isBroken(edge)
+
+export function verdictOfCounts(connections: number, dropped: number): MapVerdict {
+  return dropped === 0 ? 'allowed' : dropped === connections ? 'dropped' : 'mixed'
+}
+
+/** Returns one edge with the traffic of all. Its ends and its cause are those of the worst. */
+export function sumEdges(edges: readonly [MapEdge, ...MapEdge[]]): MapEdge {
+  const sum = (count: (one: MapEdge) => number): number => edges.reduce((total, one) => total + count(one), 0)
+  const [connections, dropped] = [sum((one) => one.connections), sum((one) => one.dropped)]
+  const main =
+    edges.find((one) => one.isFailing) ?? edges.find(hasFailure) ?? edges.find((one) => one.dropped > 0) ?? edges[0]
+  const times = edges.flatMap(({ firstSeen, lastSeen }) => [firstSeen ?? [], lastSeen ?? []].flat())
+  const [firstSeen, ...later] = times.sort((a, b) => Date.parse(a) - Date.parse(b))
+  return {
+    ...main,
+    ...(connections > 0 && { verdict: verdictOfCounts(connections, dropped) }),
+    ...(firstSeen !== undefined && { firstSeen, lastSeen: later.at(-1) ?? firstSeen }),
+    connections,
+    dropped,
+    bytes: edges.every(({ bytes }) => bytes === null) ? null : sum(({ bytes }) => bytes ?? 0),
+  }
+}
 
 export type NetworkMap = {
   readonly nodes: MapNode[]

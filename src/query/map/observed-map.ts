@@ -12,7 +12,9 @@ import {
   maxAddressesPerNode,
   type NetworkMap,
   objectNode,
+  verdictOfCounts,
 } from './network-map'
+import { isDegradation } from './traffic-text'
 import type { TrafficEndpoint, TrafficTotal } from './traffic-total'
 
 type Counters = { connections: number; dropped: number; bytes: number | null }
@@ -129,9 +131,9 @@ function withHistory(edge: { -readonly [Key in keyof MapEdge]: MapEdge[Key] }, s
 
 const noCounters = (): Counters => ({ connections: 0, dropped: 0, bytes: null })
 
-function count(counters: Counters, { connections, isDropped, isOpened, bytes }: TrafficTotal): void {
+function count(counters: Counters, { connections, isDropped, isOpened, bytes, health }: TrafficTotal): void {
   if (!isOpened) counters.connections += connections
-  if (isDropped) counters.dropped += connections
+  if (isDropped && !isDegradation(health?.kind)) counters.dropped += connections
   if (bytes !== null) counters.bytes = (counters.bytes ?? 0) + bytes
 }
 
@@ -156,7 +158,7 @@ function edgeOf({
     port,
     connections,
     dropped,
-    verdict: dropped === 0 ? 'allowed' : dropped === connections ? 'dropped' : 'mixed',
+    verdict: verdictOfCounts(connections, dropped),
     bytes: atSource.bytes === null ? atDestination.bytes : Math.max(atSource.bytes, atDestination.bytes ?? 0),
     ...(service !== undefined && { service, servicePort }),
     ...(serviceAddress !== undefined && !isSeenAtBackend && { serviceAddress }),

@@ -36,6 +36,8 @@ export const printCause = (cause: FailureCause, policies: readonly string[] = []
 /** Returns the state of failed traffic as one word. The review calls traffic that a policy has denied blocked. */
 export const wordOfFailure = (cause: string): string => (cause === 'denied' ? 'blocked' : cause)
 
+/** Such connections work, so none of them counts as failed. */
+export const isDegradation = (cause: string | undefined): boolean => cause === 'slow' || cause === 'lossy'
+
 /** Slowness and loss are measured over the last seconds, so their first record is not their start. */
-export const hasKnownStart = ({ failure }: { readonly failure?: string }): boolean =>
-  failure !== 'slow' && failure !== 'lossy'
+export const hasKnownStart = ({ failure }: { readonly failure?: string }): boolean => !isDegradation(failure)

@@ -1,7 +1,7 @@
 /** Reduces a network map to what one view draws: collapsed namespaces, focus, and one link per pair. */
 import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
-import { findBusyCards, findHubs } from './find-hubs'
+import { findBusyCards, findHubs, type Hub } from './find-hubs'
 import {
   anyWorkloadId,
   hasFailure,
@@ -55,9 +55,9 @@ export type Link = {
 export type Graph = {
   readonly cards: readonly Card[]
   readonly links: readonly Link[]
-  readonly hubs: readonly Pick<MapNode, 'id' | 'name'>[]
-  /** The hubs that nearly every card connects to. They have no badges. */
-  readonly common: readonly Pick<MapNode, 'id' | 'name'>[]
+  readonly hubs: readonly Hub[]
+  /** The hubs that have a connection with nearly every card. They have no badges. */
+  readonly common: readonly Hub[]
 }
 
 /** Above these numbers, the map shows namespaces and groups instead of their members. */
@@ -199,7 +199,7 @@ function withGroupBadges(graph: Graph): Graph {
     const own = badged.filter(({ from, to }) => from === card.id || to === card.id)
     return { ...card, badges: [...card.badges, ...new Set(own.map((link) => graph.hubs.length + hubOf(link)))].sort() }
   })
-  return { ...graph, cards, links, hubs: [...graph.hubs, ...busy.map(({ id, name }) => ({ id, name }))] }
+  return { ...graph, cards, links, hubs: [...graph.hubs, ...busy.map(({ id, name, sides }) => ({ id, name, sides }))] }
 }
 
 const natural = new Intl.Collator('en', { numeric: true })

@@ -51,7 +51,7 @@ function rowsOf({ nodes, edges }: NetworkMap, params: URLSearchParams): readonly
     if (from === undefined || to === undefined || (!showsDns && edge.port.startsWith('53/') && edge.dropped === 0))
       return []
     const cause = edge.cause === undefined ? 'allowed' : `${edge.cause} ${printCause(edge.cause, edge.policies)}`
-    const state = edge.cause === 'denied' ? 'blocked' : ''
+    const state = `${edge.cause === 'denied' ? 'blocked' : ''} ${edge.dropped > 0 ? 'failed' : ''}`
     const text = `${state} ${printMapNode(from)} ${printMapNode(to)} ${edge.port} ${cause}`.toLowerCase()
     return words.every((word) => text.includes(word))
       ? [{ id: `${from.id}>${to.id} ${edge.port}`, edge, from, to }]

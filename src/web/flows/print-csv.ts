@@ -2,13 +2,13 @@
 import { printCsvCells } from '#base/csv'
 import type { MapEdge } from '#query/map/network-map'
 import type { FlowRecord } from '#wire/flow-record'
-import { endsOf, verdictOf } from './flow-ends'
+import { endsOf, onePerConnection, verdictOf } from './flow-ends'
 
 const header =
   'first_seen,last_seen,source_namespace,source,source_ip,destination_namespace,destination,destination_ip,port,protocol,verdict,direction,connections,bytes,cause,rule,source_workload,destination_workload'
 
 export function printCsv(flows: readonly FlowRecord[]): string {
-  const rows = flows.map((flow) => {
+  const rows = onePerConnection(flows).map(({ flow }) => {
     const { source, destination, port } = endsOf(flow)
     const { backend } = flow
     const ends = [source, destination].flatMap(({ namespace, name, address }) => [namespace, name, address])

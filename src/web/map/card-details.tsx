@@ -21,7 +21,7 @@ import { EdgeVerdict } from '../parts/verdict'
 import { useUrl } from '../shell/use-url'
 import { flowFilterOfCard } from './card-filter'
 import { ProblemBadge } from './edge-problem'
-import { bytesOf, linkStyleOf, portsOf } from './link-label'
+import { bytesOf, isFailing, linkStyleOf, portsOf } from './link-label'
 
 const maxRows = 100
 
@@ -210,7 +210,7 @@ function Neighbors({ title, side, links, graph }: NeighborProps): ReactNode {
             <span className="spacer" />
             {problem && <ProblemBadge problem={problem} />}
             {linkStyleOf(link) === 'undeclared' && <span className="badge plain">Undeclared</span>}
-            {link.verdict !== 'allowed' && !problem && (
+            {(link.verdict !== 'allowed' || isFailing(link)) && !problem && (
               <EdgeVerdict
                 edge={{
                   ...link.edges.find(({ cause }) => cause),

@@ -2,8 +2,11 @@
 
 import { Download, Maximize, Minus, Plus, ShieldCheck } from 'lucide-react'
 import { type ReactNode, useMemo, useRef } from 'react'
-import { shortNamesAmong } from '#base/short-names'
+import { groupBy } from '#base/group-by'
+import { shortNamesAmong, withoutKind } from '#base/short-names'
+import { joinWithLimit } from '#base/text'
 import type { Graph, Link } from '#query/map/visible-graph'
+import { useIsCheckout } from '../api/use-server'
 import { IconButton } from '../parts/controls'
 import { useFilterTexts } from '../parts/filter-bar'
 import { fixedRange } from '../parts/time-range'
@@ -35,7 +38,7 @@ type Props = {
 
 const legend: readonly (readonly [string, string])[] = [
   ['allowed', 'Allowed'],
-  ['failing', '× Blocked or failing now'],
+  ['failing', '× Blocked, failing or slow'],
   ['earlier', 'Failed earlier'],
   ['changed', 'New or stopped'],
   ['unused', 'Allowed, never used'],
@@ -52,6 +55,12 @@ const declaredLegend = (hasFlows: boolean): typeof legend => [
   ['unknown', '? Unknown'],
 ]
 
+const commonWords: Readonly<Record<string, string>> = {
+  to: 'Nearly all connect to',
+  from: 'Nearly all are called by',
+  'from,to': 'Nearly all have connections with',
+}
+
 const modeTitles: Readonly<Record<MapMode, string>> = {
   observed: 'Observed traffic',
   declared: 'Declared dependencies',
@@ -62,7 +71,8 @@ const modeTitles: Readonly<Record<MapMode, string>> = {
 export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, onArrange }: Props): ReactNode {
   const { mode, hasRange } = useMapMode()
   const { params, range } = useUrl()
-  const filterTexts = useFilterTexts(mode === 'observed' ? undefined : 'namespace')
+  // The map of a checkout takes no filter.
+  const filterTexts = useFilterTexts(useIsCheckout() ? 'focus' : mode === 'observed' ? undefined : 'namespace')
   const legendBox = useRef<HTMLDivElement>(null)
   const applied = useApplied().data?.namespaces ?? []
   const enforced = new Set<unknown>(
@@ -126,10 +136,14 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
   const save = (format: 'svg' | 'png'): void => {
     if (svg.current === null || legendBox.current === null) return
     const { since, until } = fixedRange(range)
+    // A card with a failure is drawn although it is hidden.
+    const drawn = new Set(graph.cards.flatMap(({ members }) => members.map(({ id }) => id)))
+    const hidden = params.getAll('hide').filter((id) => !drawn.has(id))
     const selection = [
       `${modeTitles[mode]}${hasRange ? ` from ${since} to ${until}` : ''}`,
       ...params.getAll('in').map((name) => `in ${name}`),
       ...filterTexts,
+      ...(hidden.length === 0 ? [] : [`hidden: ${joinWithLimit(hidden.map(withoutKind), 5)}`]),
     ].join('; ')
     void exportMap({ svg: svg.current, legend: legendBox.current, selection }, format)
   }
@@ -209,11 +223,11 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
             <i className={`hub hub-${index % 8}`}>{letters[index]}</i> {name}
           </span>
         ))}
-        {graph.common.length > 0 && (
-          <span title="Their edges are not drawn. Turn on Hubs to draw them.">
-            Nearly all connect to {graph.common.map(({ name }) => name).join(', ')}
+        {[...groupBy(graph.common, ({ sides }) => sides.join())].map(([sides, hubs]) => (
+          <span key={sides} title="Their edges are not drawn. Turn on Hubs to draw them.">
+            {commonWords[sides]} {hubs.map(({ name }) => name).join(', ')}
           </span>
-        )}
+        ))}
         {peak > 1 && graph.common.length === 0 && graph.hubs.length === 0 && (
           <span>Thicker: more {hasBytes ? 'bytes' : 'connections'}</span>
         )}

@@ -1,6 +1,8 @@
 /** A graph that is too dense to draw, as a matrix from sources to destinations, beside a list of its failing links. */
 import { Download } from 'lucide-react'
 import type { ReactNode } from 'react'
+import { groupBy } from '#base/group-by'
+import { sumEdges } from '#query/map/network-map'
 import type { Card, Graph, Link } from '#query/map/visible-graph'
 import { printConnectionsCsv } from '../flows/print-csv'
 import { download } from '../parts/download'
@@ -49,7 +51,11 @@ export function MapMatrix({ graph: { cards, links }, onSelect }: Props): ReactNo
     ))
   const exportCsv = (): void => {
     const named = links.flatMap(({ from, to, edges }) =>
-      edges.map((edge) => ({ source: names.get(from) ?? from, destination: names.get(to) ?? to, edge })),
+      [...groupBy(edges, ({ port }) => port).values()].map((ofPort) => ({
+        source: names.get(from) ?? from,
+        destination: names.get(to) ?? to,
+        edge: sumEdges(ofPort),
+      })),
     )
     download('portolan-map.csv', printConnectionsCsv(named))
   }

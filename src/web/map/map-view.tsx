@@ -42,7 +42,7 @@ function RecordMap(): ReactNode {
   return (
     <>
       <div className="toolbar">
-        <MapSearch map={map.data} onPick={(match) => update(selectionOfMatch(map.data, match))} />
+        <MapSearch map={map.data} onPick={(match) => update(selectionOfMatch(map.data, match, params))} />
         <Checkbox label="DNS" isOn={params.has('dns')} onChange={(isOn) => update({ dns: isOn ? '1' : null })} />
         <HubsCheckbox map={map.data} />
         {params.has('focus') && (
@@ -117,7 +117,7 @@ function LiveMap(): ReactNode {
             ]}
           />
         )}
-        <MapSearch map={map.data} onPick={(match) => update(selectionOfMatch(map.data, match))} />
+        <MapSearch map={map.data} onPick={(match) => update(selectionOfMatch(map.data, match, params))} />
         <FilterControls key={mode} only={mode === 'observed' ? undefined : 'namespace'} />
         {(mode !== 'declared' || hasFlows) && (
           <Checkbox label="DNS" isOn={params.has('dns')} onChange={(isOn) => update({ dns: isOn ? '1' : null })} />
@@ -150,8 +150,11 @@ function LiveMap(): ReactNode {
   )
 }
 
-function selectionOfMatch(map: NetworkMap | undefined, match: SearchMatch): UrlChanges {
-  if (match.kind === 'namespace') return { in: match.name, select: null, focus: null }
+function selectionOfMatch(map: NetworkMap | undefined, match: SearchMatch, params: URLSearchParams): UrlChanges {
+  const isFound = (id: string): boolean =>
+    match.kind === 'node' ? id === match.node.id : id.startsWith(`${match.name}/`)
+  const hide = params.getAll('hide').filter((id) => !isFound(id))
+  if (match.kind === 'namespace') return { in: match.name, select: null, focus: null, hide }
   const { id } = match.node
   const edges = map?.edges.filter(({ from, to }) => from === id || to === id) ?? []
   return {
@@ -159,6 +162,7 @@ function selectionOfMatch(map: NetworkMap | undefined, match: SearchMatch): UrlC
     focus: (map?.nodes.length ?? 0) > 30 ? id : null,
     ...(edges.length > 0 && edges.every(({ port }) => port.startsWith('53/')) && { dns: '1' }),
     in: null,
+    hide,
   }
 }
 
@@ -217,8 +221,16 @@ function MapBody({ map, mode, height, emptyHint = emptyHints[mode] }: BodyProps)
   } satisfies GraphOptions)
   const incidents = useIncidents(!useIsCheckout() && mode === 'observed' && map.nodes.length > 30)
   const graph = useMemo(() => visibleGraph(map, JSON.parse(options), incidents), [map, options, incidents])
-  const card = graph.cards.find(({ id }) => id === params.get('select'))
-  const link = graph.links.find(({ id }) => id === params.get('select'))
+  const selected = params.get('select')
+  const hasSelection = selected !== null
+  // A panel lists the real peers: also the hubs, and the callers behind a Service.
+  const listed = useMemo(
+    () => (hasSelection ? visibleGraph(map, { ...JSON.parse(options), showsHubs: true, showsServices: false }) : graph),
+    [map, options, graph, hasSelection],
+  )
+  const card = graph.cards.find(({ id }) => id === selected)
+  const ofLink = [graph, listed].find(({ links }) => links.some(({ id }) => id === selected))
+  const link = ofLink?.links.find(({ id }) => id === selected)
   const address = params.get('address')
   const select = (id: string | null): void => {
     const picked = graph.cards.find((one) => one.id === id)
@@ -251,9 +263,9 @@ function MapBody({ map, mode, height, emptyHint = emptyHints[mode] }: BodyProps)
         {address !== null ? (
           <AddressHistory address={address} />
         ) : card ? (
-          <CardDetails card={card} graph={graph} />
+          <CardDetails card={card} graph={card.kind === 'workload' || card.kind === 'pod' ? listed : graph} />
         ) : (
-          link && <LinkDetails link={link} cards={graph.cards} />
+          link && ofLink && <LinkDetails link={link} cards={ofLink.cards} />
         )}
       </div>
     </>

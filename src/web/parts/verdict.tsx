@@ -3,7 +3,7 @@ import { Check, CircleHelp, TriangleAlert, X } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { isHandshakeFailure } from '#flows/assess-health'
 import type { MapEdge } from '#query/map/network-map'
-import { printCause } from '#query/map/traffic-text'
+import { isDegradation, printCause } from '#query/map/traffic-text'
 
 export type Tone = 'good' | 'bad' | 'warn' | 'plain'
 
@@ -46,6 +46,12 @@ type EdgeProps = { readonly edge: Pick<MapEdge, 'verdict' | 'cause' | 'isFailing
 export function EdgeVerdict({ edge, isIntermittent }: EdgeProps): ReactNode {
   const { verdict, cause, isFailing } = edge
   if (cause === undefined) return <Verdict value={verdict} />
+  if (isDegradation(cause))
+    return isFailing ? (
+      <Badge tone="warn">{printCause(cause)}</Badge>
+    ) : (
+      <span className="badge plain">Slow earlier</span>
+    )
   if (isIntermittent && cause !== 'denied')
     return (
       <>

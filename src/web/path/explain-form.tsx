@@ -7,7 +7,7 @@ import type { PathRequest } from '#query/map/describe-path'
 import type { TargetList } from '#wire/map-record'
 import { useUrl } from '../shell/use-url'
 import { rememberPasted } from './pasted-text'
-import { isPlainName, splitSource } from './typed-text'
+import { hasOwnEnds, isPlainName, splitSource } from './typed-text'
 
 export const protocols = ['TCP', 'UDP', 'SCTP', 'ICMP'] as const
 
@@ -52,7 +52,7 @@ export function ExplainForm({ isBrief, request, targets, children }: Props): Rea
           rows={Math.min(6, Math.max(2, text.split('\n').length))}
           value={text}
           onChange={({ target }) => {
-            if (isErrorText(target.value) && (text === request?.to || !isErrorText(text))) clearEarlierEnds(target.form)
+            if (hasOwnEnds(target.value) && (text === request?.to || !hasOwnEnds(text))) clearEarlierEnds(target.form)
             setText(target.value)
           }}
           onKeyDown={submitOnEnter}
@@ -126,11 +126,7 @@ export function ExplainForm({ isBrief, request, targets, children }: Props): Rea
   )
 }
 
-function isErrorText(text: string): boolean {
-  return /\s/.test(splitSource(text.trim()).to)
-}
-
-/** An error names its own ends, so those of the earlier question would give it the wrong cause. A typed value stays. */
+/** The ends of the earlier question would give the new one a wrong cause. A typed value stays. */
 function clearEarlierEnds(form: HTMLFormElement | null): void {
   for (const input of form?.querySelectorAll<HTMLInputElement>('[name=source], [name=dport]') ?? []) {
     if (input.value === input.defaultValue) input.value = ''

@@ -7,8 +7,16 @@ export function isPlainName(text: string): boolean {
   )
 }
 
-/** Accepts `SOURCE TARGET`. Two bare words, such as `connection refused`, are an error text. */
+/** Accepts `SOURCE TARGET`, also with an arrow. Two bare words, such as `connection refused`, are an error text. */
 export function splitSource(text: string): { readonly source?: string; readonly to: string } {
-  const [, source = '', to = ''] = /^([a-z\d-]{2,}\/\S+|internet|[\d.]+(?= +\S*[/.:])) +(\S+)$/.exec(text) ?? []
+  const [, source = '', to = ''] =
+    /^([^\s:]+?) *(?:->|→) *(\S+)$/.exec(text) ??
+    /^([a-z\d-]{2,}\/\S+|internet|[\d.]+(?= +\S*[/.:])) +(\S+)$/.exec(text) ??
+    []
   return isPlainName(source) ? { source, to } : { to: text }
+}
+
+/** True for an error, a URL, and a source with its target. None of them is about the ends of an earlier question. */
+export function hasOwnEnds(text: string): boolean {
+  return /\s|->|→|:\/\/|^[^/]+\.[^/]+\//.test(text.trim())
 }

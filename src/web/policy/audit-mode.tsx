@@ -1,4 +1,4 @@
-/** Starts the draft in the broker's audit mode, and shows its results as new flows arrive. */
+/** Starts the draft in the broker's audit mode, and shows its results as flows arrive. */
 import { useMutation } from '@tanstack/react-query'
 import { type ReactNode, useMemo } from 'react'
 import { Link } from 'wouter'
@@ -69,8 +69,8 @@ export function AuditMode({ policy, text, audit: { summary, running, isThisVersi
       <h3>Audit mode</h3>
       {running === undefined ? (
         <p>
-          The broker checks each flow against this policy when it first appears on a UTC day, and blocks nothing. Your
-          cluster is not changed.
+          The broker checks the flows of the last 24 hours, the older ones of running pods, and then each new flow
+          against this policy. It blocks nothing, and does not change your cluster.
         </p>
       ) : !isThisVersion ? (
         isThisVersion === false && (

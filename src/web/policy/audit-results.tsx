@@ -54,6 +54,7 @@ export function AuditResults({ running }: Props): ReactNode {
         Running since {printTime(running.updatedAt)}: {plural(running.flows.evaluated, 'flow')} checked,{' '}
         <b>{running.flows.wouldDeny} would be denied</b>.
       </p>
+      <small>That includes the flows of the 24 hours before the start, and the older ones of running pods.</small>
       <AuditHistory running={running} />
       <ul className="lines">
         {running.offenders.map(({ peer, flows, lastSeen }) => (

@@ -110,8 +110,11 @@ function conditionSql(on: SqlConditions, condition: FlowCondition): string {
       const name = `f.pod_name = ${on.parameter(condition.name)}`
       return both(namespaceSql(on, condition.namespace, pod), name)
     }
-    case 'port':
-      return `case f.direction when 'INGRESS' then f.own_port else f.peer_port end = ${on.parameter(condition.port)}::int4`
+    case 'port': {
+      const port = `case f.direction when 'INGRESS' then f.own_port else f.peer_port end = ${on.parameter(condition.port)}::int4`
+      const { protocol } = condition
+      return protocol === undefined ? port : both(port, `f.protocol = ${on.parameter(protocol.toUpperCase())}`)
+    }
     case 'protocol':
       return `f.protocol = ${on.parameter(condition.protocol.toUpperCase())}`
     case 'decision':
