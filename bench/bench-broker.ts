@@ -199,9 +199,13 @@ export async function startBroker(place: readonly string[], program = 'bin/porto
     '--log-level',
     'warn',
   ]
-  const child = spawn(process.execPath, [program, 'broker', '--insecure', '--listen', '127.0.0.1:0', ...limits, ...place], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
+  const child = spawn(
+    process.execPath,
+    [program, 'broker', '--insecure', '--listen', '127.0.0.1:0', ...limits, ...place],
+    {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    },
+  )
   let output = ''
   const port = await new Promise<number>((done, fail) => {
     child.stdout.on('data', (chunk) => {

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { badArgument } from '#base/failure'
 import { printEndpoint } from '#base/ip'
+import { shellCommand } from '#base/shell-command'
 import type { Store } from '#broker/store/store'
 import type { ClusterClient } from '#sources/cluster/client'
 import type { ObjectFeed } from '#sources/object-feed'
@@ -43,7 +44,7 @@ import type { UiDependencies } from './ui/ui-backend'
 import { addUiRoutes } from './ui/ui-routes'
 
 export type BrokerOptions = Pick<ServerDependencies, 'certificate' | 'trustedProxies'> &
-  Pick<UiDependencies, 'defaultUpload' | 'answers'> & {
+  Pick<UiDependencies, 'checkout' | 'recordedFor' | 'answers'> & {
     readonly listen: ListenAddress
     /** The caller opens the store, and the broker closes it on shutdown. */
     readonly store: Store
@@ -137,7 +138,10 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
         objects: options.objects,
         isSample: options.isSample,
         isReadOnly: options.isReadOnly,
-        defaultUpload: options.defaultUpload,
+        // Beyond loopback, the broker does not know the URL of its users, and a bare flag finds that of the chart.
+        brokerFlag: () => (isLoopbackAddress(options.listen.address) ? shellCommand`--broker ${url}` : '--broker'),
+        checkout: options.checkout,
+        recordedFor: options.recordedFor,
         answers: options.answers,
         analysis: startAnalysis(limits),
       })
@@ -145,6 +149,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   )
   app = server
   const port = await openPort(server, options.listen)
+  const url: string = `${options.certificate ? 'https' : 'http'}://${printEndpoint(options.listen.address, port)}`
   const passes = options.isReadOnly ? undefined : startBackgroundJobs(broker)
   const namespaces = options.isReadOnly
     ? undefined
@@ -153,7 +158,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
         warn: (message) => log.warn(message),
       })
   return {
-    url: `${options.certificate ? 'https' : 'http'}://${printEndpoint(options.listen.address, port)}`,
+    url,
     port,
     stop: async () => {
       namespaces?.stop()

@@ -1,6 +1,5 @@
 /** The messages of the cluster's review in the browser. Each request for a screen has all decisions. */
 import Type, { type Static } from 'typebox'
-import { policyFilePath, policyFiles, reviewExposure } from './review-record'
 import { enumSchema, nullableText } from './schema-parts'
 
 const direction = enumSchema(
@@ -9,6 +8,10 @@ const direction = enumSchema(
 )
 const verb = enumSchema(['allow', 'deny', 'remove', 'ask'], 'The flag of policy review that makes this decision')
 const texts = Type.Array(Type.String())
+const reviewExposure = Type.Object({
+  pairs: Type.Integer({ description: 'The ordered pairs of workloads with an allowed port' }),
+  internetClients: Type.Integer({ description: 'The workloads that may reach arbitrary public addresses' }),
+})
 
 export const Decision = Type.Object(
   {
@@ -17,13 +20,13 @@ export const Decision = Type.Object(
       minLength: 1,
       maxLength: 2000,
       description:
-        'The id of an item, usual, or a pattern. With line: before the pattern, allow, deny and remove act as policy allow, block and remove.',
+        'The id of an item, usual, or a pattern. never takes only a pattern, and deny none. With line: before the pattern, allow, deny and remove act as policy allow, block and remove.',
     }),
     reason: Type.Optional(Type.String({ minLength: 1, maxLength: 500 })),
     except: Type.Optional(
       Type.Array(Type.String({ minLength: 1, maxLength: 2000 }), {
         maxItems: 100,
-        description: 'The patterns that a denied pattern leaves out',
+        description: 'The patterns that a guarantee leaves out',
       }),
     ),
     saw: Type.Optional(
@@ -43,6 +46,14 @@ export const Decision = Type.Object(
   { additionalProperties: false },
 )
 
+const RequestedDecision = Type.Object(
+  {
+    ...Decision.properties,
+    verb: enumSchema(['allow', 'deny', 'never', 'remove', 'ask'], 'The flag of policy review that makes this decision'),
+  },
+  { additionalProperties: false },
+)
+
 export const scopeFields = {
   start: Type.Optional(
     Type.Array(Type.String({ maxLength: 253 }), { maxItems: 5000, description: 'The namespaces to close, or all' }),
@@ -52,13 +63,11 @@ export const scopeFields = {
 
 export const ClusterReviewRequest = Type.Object(
   {
-    rounds: Type.Array(Type.Array(Decision, { minItems: 1, maxItems: 10_000 }), {
+    rounds: Type.Array(Type.Array(RequestedDecision, { minItems: 1, maxItems: 10_000 }), {
       maxItems: 100,
       description: 'Each round is proven as one batch, after the rounds before it',
     }),
     ...scopeFields,
-    directory: Type.Optional(policyFilePath),
-    files: Type.Optional(policyFiles),
     listsUsual: Type.Optional(Type.Boolean({ description: 'Adds a question for each usual connection' })),
     omitsPullRequest: Type.Optional(Type.Boolean({ description: 'Leaves pullRequest empty, which saves time' })),
     generation: Type.Optional(
@@ -68,7 +77,7 @@ export const ClusterReviewRequest = Type.Object(
     ),
     isFresh: Type.Optional(Type.Boolean({ description: 'Reads the record again, and a checkout too' })),
   },
-  { additionalProperties: false, description: 'A server with a checkout ignores directory and files' },
+  { additionalProperties: false },
 )
 
 export const action = enumSchema(['allow', 'block', 'remove', 'unblock'], 'What to do with the connection')
@@ -125,6 +134,7 @@ const answers = Type.Array(
     letter: nullableText('Its key: a, b, o or t'),
     label: Type.String(),
     letsCallsFail: Type.Boolean({ description: 'Whether it has the verb allow, and calls can fail after it' }),
+    opensInternet: Type.Boolean({ description: 'Whether it allows every public address' }),
     text: Type.String(),
     lines: Type.Array(Type.String(), { description: 'The lines that it adds to the access files, or deletes there' }),
     risks: texts,
@@ -282,7 +292,14 @@ export const ReviewScreenRecord = Type.Object({
   screen: Type.Optional(Screen),
   refusal: Type.Optional(
     Type.Object(
-      { round: Type.Integer(), index: Type.Integer(), message: Type.String() },
+      {
+        round: Type.Integer(),
+        index: Type.Integer(),
+        message: Type.String(),
+        uncompiled: Type.Optional(
+          Type.Array(Type.String(), { description: 'Set if the files need policy compile. Repeat the decision then.' }),
+        ),
+      },
       { description: 'Replaces screen if a decision is refused' },
     ),
   ),
@@ -298,7 +315,7 @@ export const ReviewFilesRecord = Type.Object({
   ),
   pullRequest: Type.String({ description: 'What policy review --base -o md prints for the change' }),
   commands: Type.Array(Type.String(), { description: 'They make the same decisions, one after the other' }),
-  archive: Type.Optional(Type.String({ description: 'The whole directory, as a tar.gz file in base64' })),
+  lines: Type.Array(Type.String(), { description: 'For the applied policies: the lines that the decisions add' }),
 })
 
 const accessRow = Type.Object({
@@ -366,6 +383,7 @@ export const ChangePreviewRecord = Type.Object({
   wider: Type.Union([Type.Object(connectionFields), Type.Null()], {
     description: 'The connection of a wider line, which can be removed instead',
   }),
+  stillWorks: Type.Boolean({ description: 'Whether the connection works after a block or a removal' }),
   others: Type.Array(Type.String(), { description: 'The other connections that gain or lose access' }),
   warnings: texts,
 })

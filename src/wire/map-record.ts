@@ -17,15 +17,15 @@ export const ServerRecord = Type.Object({
   ),
   review: Type.Optional(
     Type.String({
-      description:
-        'Where a review puts its files: checkout for policy review --web, or else archive. Absent for a caller with only some namespaces',
+      description: 'checkout for policy review --web, or else broker. Absent for a caller with only some namespaces',
     }),
   ),
+  writesTo: Type.Optional(Type.String({ description: 'The directory to which the review writes, if it has one' })),
   reviewCommand: Type.Optional(Type.String({ description: 'For a checkout, the command with its scope' })),
   mayAudit: Type.Optional(Type.Boolean({ description: 'Whether the caller may start and stop audits' })),
   keepsAnswers: Type.Optional(
     Type.Boolean({
-      description: 'For the broker of portolan record: it saves the answers for the review that follows',
+      description: 'Whether the server saves the answers, and shares them between its tabs',
     }),
   ),
   sendsEndLines: Type.Optional(
@@ -53,7 +53,7 @@ const MapEdge = Type.Object({
   port: Type.String({ description: '5432/TCP, a range, or "all ports"' }),
   verdict: enumSchema(['allowed', 'dropped', 'mixed', 'unused', 'unknown'], 'mixed: some connections were dropped'),
   connections: Type.Integer({ description: 'A connection that both ends reported counts once' }),
-  dropped: Type.Integer(),
+  dropped: Type.Integer({ description: 'The connections that have failed' }),
   bytes: Type.Union([Type.Number(), Type.Null()]),
   service: Type.Optional(Type.String({ description: 'The node ID of the Service that the client called' })),
   servicePort: Type.Optional(Type.String({ description: 'The Service port that the client called' })),

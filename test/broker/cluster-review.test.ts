@@ -3,6 +3,7 @@ import { Compile } from 'typebox/compile'
 import { expect, onTestFinished, test } from 'vitest'
 import { feedFromFiles } from '../../src/sources/object-feed'
 import { AccessRecord, ReviewFilesRecord, ReviewScreenRecord } from '../../src/wire/cluster-review-record'
+import { recordBlockedReport } from './blocked-report'
 import { flowPost } from './messages'
 import { openBroker } from './running-broker'
 
@@ -39,7 +40,9 @@ test('each response matches its schema, and an open cluster starts with all name
   expect(result).toMatchObject({ screen: { hasFiles: true, start: ['all'] } })
   const files = await broker.send(`${path}/files`, body)
   expect(Compile(ReviewFilesRecord).Errors(files)).toEqual([])
-  expect(files.commands).toEqual(['portolan policy review policies -A --broker URL --start all --allow usual'])
+  expect(files.commands).toEqual([
+    `portolan policy review policies -A --broker ${broker.url} --start all --allow usual`,
+  ])
   const access = await broker.send(`${path}/access?workload=shop/StatefulSet/db&hops=2&under=applied`, body)
   expect(Compile(AccessRecord).Errors(access)).toEqual([])
   expect(access.callers.edges).toContainEqual(expect.objectContaining({ peer: 'shop/web', through: null }))
@@ -95,19 +98,47 @@ test('the record stays as it was read, until the user asks for it again', async 
   expect(await review(true)).toContain('10.99.0.5:6379')
 })
 
-test('a cluster with a closed namespace is reviewed as it is, and takes no decision without files', async () => {
+test('a cluster with a closed namespace is reviewed as it is, and takes only the answers to its questions', async () => {
   const { broker } = await start('samples/demo', 'samples/demo-teams')
-  expect(await broker.send(path, { rounds: [] })).toMatchObject({ screen: { hasFiles: false, changedFiles: 0 } })
-  expect(await broker.send(path, { rounds: [[usual]] })).toMatchObject({
-    refusal: { message: expect.stringContaining('load their directory') },
+  await recordBlockedReport(broker, '2026-09-10T11:50:00')
+  const { screen } = await broker.send(path, { rounds: [] })
+  expect(screen).toMatchObject({ hasFiles: false, changedFiles: 0 })
+  const card = screen.cards.find(({ title }) => title === 'analytics/report → shop/db:5432')
+  for (const [letter, verb] of Object.entries({ a: 'allow', b: 'deny' })) {
+    const { decisions } = card.answers.find((answer) => answer.letter === letter)
+    expect((await broker.send(path, { rounds: [decisions] })).screen.cards).toHaveLength(screen.cards.length - 1)
+    expect(await broker.send(`${path}/files`, { rounds: [decisions] })).toMatchObject({
+      lines: [`${verb} analytics/report -> shop/db:5432`],
+      commands: [`portolan policy review policies -A --broker ${broker.url} --${verb} ${decisions[0].id}`],
+    })
+  }
+  expect(await broker.send(path, { rounds: [[{ verb: 'allow', id: 'shop/web -> shop/db:1' }]] })).toMatchObject({
+    refusal: { message: expect.stringContaining('needs the files') },
   })
-  expect(await broker.send(path, { rounds: [], files: [] })).toMatchObject({ screen: { hasFiles: true } })
+  expect((await broker.post(path, { rounds: [], files: [] })).status).toBe(400)
+})
+
+test('rounds that fit into one command give one', async () => {
+  const { broker } = await start('samples/demo')
+  const never = { verb: 'never', id: 'analytics/* -> shop/cache' }
+  const { commands } = await broker.send(`${path}/files`, { rounds: [[usual], [never]] })
+  expect(commands).toEqual([expect.stringMatching(/--allow usual --never 'analytics\/\* -> shop\/cache'$/)])
+})
+
+test('a guarantee needs never, because deny with a pattern would block nothing', async () => {
+  const { broker } = await start('samples/demo')
+  const filesOf = (verb: string, id: string) => broker.post(`${path}/files`, { rounds: [[{ verb, id }]] })
+  const pattern = 'analytics/* -> shop/cache'
+  const refused = await filesOf('deny', pattern)
+  expect([refused.status, (await refused.json()).detail]).toEqual([400, expect.stringContaining('use never')])
+  expect((await filesOf('never', '0123abcd')).status).toBe(400)
+  expect(await (await filesOf('never', pattern)).text()).toMatch(/\\nnever .*analytics/)
 })
 
 test('the preview of a change names its traffic, and a mistake in its connection is an error', async () => {
   const { broker } = await start('samples/demo')
   const pattern = 'shop/web -> shop/cache:6379'
-  const body = { files: [], rounds: [[{ verb: 'allow', id: pattern }]] }
+  const body = { rounds: [[{ verb: 'allow', id: pattern }]] }
   const previewOf = (text: string) => `${path}/preview?action=allow&pattern=${encodeURIComponent(text)}`
   expect(await broker.send(previewOf(pattern), body)).toMatchObject({
     traffic: ['No recorded traffic has used this connection.'],

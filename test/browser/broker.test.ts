@@ -1,14 +1,21 @@
 /** The UI of a broker that requires a token, behind a proxy that serves it under a sub-path. */
 import { once } from 'node:events'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
 import { Failure } from '#base/failure'
 import type { ClusterClient } from '#sources/cluster/client'
 import { feedFromFiles } from '#sources/object-feed'
+import { recordBlockedReport } from '../broker/blocked-report'
+import { clientOf } from '../broker/broker-client'
 import { openBroker, type TestBroker } from '../broker/running-broker'
+import { readTree } from '../support/read-tree'
 import { runWords } from '../support/run-words'
-import { button, details, downloaded, edgesOf, link, patiently, test, textOf, withBrowser } from './steps'
+import { answer, item, summary } from './review-steps'
+import { button, details, downloaded, edgesOf, link, patiently, startServer, test, textOf, withBrowser } from './steps'
 
 const open = withBrowser()
 const token = 'read-token-for-the-browser-tests'
@@ -50,8 +57,8 @@ afterAll(async () => {
   await broker.stop()
 })
 
-async function record(namespace: string, names: string[], ageSeconds = 0) {
-  const now = broker.clock.now()
+async function record(namespace: string, names: string[], ageSeconds = 0, into = broker) {
+  const now = into.clock.now()
   const flow = {
     direction: 'EGRESS',
     protocol: 'TCP',
@@ -61,7 +68,7 @@ async function record(namespace: string, names: string[], ageSeconds = 0) {
     decision: 'ALLOW',
     time: now - ageSeconds * 1e6,
   } as const
-  const { bad } = await broker.store.ingest({
+  const { bad } = await into.store.ingest({
     rows: names.map((name) => ({ ...flow, pod: { namespace, name, address: '10.0.0.1' } })),
     now,
   })
@@ -242,6 +249,51 @@ test('a failed sign-in does not show the address of the API server', async () =>
   await textOf(page.getByRole('alert')).toContain('could not review the token')
   expect(await page.locator('body').textContent()).not.toContain('10.0.0.1')
   expect(broker.log()).toContain('10.0.0.1:6443')
+})
+
+test('a token for one namespace does not learn the address of a cluster that cannot be read', async () => {
+  const feed = await feedFromFiles(['samples/demo'])
+  const objects = { ...feed, name: 'https://10.0.0.1:6443', warning: () => 'https://10.0.0.1:6443 is unreachable' }
+  const own = await openBroker({ authCluster, objects, tokens: [{ source: 'test', value: token, scopes: ['read'] }] })
+  onTestFinished(own.stop)
+  await record('team', ['own-pod'], 0, own)
+  await own.store.passes.foldEdges(own.clock.now())
+  const serverFor = async (secret: string) =>
+    (await own.get('/api/v1/server', { Authorization: `Bearer ${secret}` })).text()
+  expect(await serverFor(token)).toContain('10.0.0.1')
+  expect(await serverFor('developer')).toContain('A cluster-wide token shows why')
+  expect(await serverFor('developer')).not.toContain('10.0.0.1')
+})
+
+test.each([
+  ['an open cluster', ['samples/demo']],
+  ['a closed cluster', ['samples/demo', 'samples/demo-teams']],
+])('the review of %s ends with its lines, and with one command that writes them', async (_, samples) => {
+  const own = await startServer(
+    'broker',
+    '--insecure',
+    '--data',
+    ':memory:',
+    ...samples.flatMap((one) => ['--from', one]),
+  )
+  onTestFinished(async () => void (await own.stop()))
+  await recordBlockedReport(clientOf(own), new Date().toISOString())
+  const { page } = await open(`${own.url}/review?find=analytics/report`)
+  await textOf(item(page)).toContain('analytics/report → shop/db:5432')
+  await answer(page, /^Allow/).click()
+  await button(page, 'Summary').click()
+  const end = page.getByRole('region', { name: 'Make these decisions in your checkout' })
+  const line = 'allow analytics/report -> shop/db:5432'
+  await end.getByText(/^\+ /).first().waitFor()
+  await textOf(end).toContain(`+ ${line}`)
+  expect(await button(summary(page), /files/i).count()).toBe(0)
+
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-checkout-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  cpSync('samples/demo/policies.yaml', join(directory, 'policies.yaml'))
+  const words = (await end.locator('.command-line code').textContent()).split(' ').slice(1)
+  await runWords(words.map((word) => (word === 'policies' ? directory : word)))
+  expect(JSON.stringify(readTree(directory))).toContain(line)
 })
 
 test('signing out asks before it deletes the drafts of the tab', async () => {

@@ -1,12 +1,13 @@
 /** A new user's tasks in the demo, in Chromium. */
-import { execFileSync } from 'node:child_process'
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import type { Page } from 'playwright-core'
-import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished } from 'vitest'
+import { emptySession } from '#query/inbox/review-session'
 import { overlaps } from '../../src/web/map/geometry'
 import { readUnmarkedTree } from '../support/read-tree'
+import { runWords } from '../support/run-words'
 import { answer, answerAll, item, rows, runCommands, summary } from './review-steps'
 import {
   button,
@@ -24,37 +25,66 @@ import {
 
 const open = withBrowser()
 let demo: Awaited<ReturnType<typeof startServer>>
+let directory: string
+const original = mkdtempSync(join(tmpdir(), 'portolan-review-'))
 beforeAll(async () => {
   demo = await startServer('demo')
+  directory = /writes to (\S+),/.exec(demo.output())[1]
+  cpSync(directory, original, { recursive: true })
 })
-afterAll(async () => expect(await demo.stop()).toBe(0))
+afterAll(async () => {
+  expect(await demo.stop()).toBe(0)
+  rmSync(original, { recursive: true })
+})
+
+/** All tabs share the answers and the files of the demo. */
+afterEach(async () => {
+  const post = async (route: string, body: object) => {
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }
+    return (await fetch(`${demo.url}/api/v1/cluster-review/session/${route}`, request)).json()
+  }
+  const isTaken = async () => {
+    const { revision, session } = await post('read', {})
+    if (session.written !== undefined) {
+      rmSync(directory, { recursive: true })
+      cpSync(original, directory, { recursive: true })
+    }
+    return (await post('change', { ...emptySession, revision, keepsWritten: false })).isTaken
+  }
+  await expect.poll(isTaken).toBe(true)
+})
 
 const map = () => `${demo.url}/map?namespace=shop`
 const builder = '/policy?target=shop/db&recycledIps=true'
 const impact = (page: Page) => page.getByRole('region', { name: 'Impact' })
 
-/** Downloads the files, compares them with those of the summary's commands, and returns their directory. */
-async function expectArchiveOfCommands(page: Page): Promise<string> {
-  const directory = mkdtempSync(join(tmpdir(), 'portolan-review-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  execFileSync('tar', ['-xz', '-C', directory], { input: await downloaded(page, 'Download files') })
-  const [unpacked, byCommand] = [join(directory, 'policies'), join(directory, 'other', 'policies')]
-  for (const file of ['demo/policies.yaml', 'demo-teams/ingress-policies.yaml', 'demo-teams/portolan-decisions.txt'])
-    cpSync(join('samples', file), join(byCommand, basename(file)))
+async function addDatabaseRule(page: Page, peer: string): Promise<void> {
+  await button(page, 'Add ingress rule').click()
+  await page.getByLabel('Pod labels or CIDR').fill(peer)
+  await page.getByLabel('Port', { exact: true }).fill('5432')
+  await button(page, 'Add rule').click()
+}
+
+/** Writes the files, and compares them with those of the summary's commands. */
+async function expectFilesOfCommands(page: Page): Promise<void> {
+  const root = mkdtempSync(join(tmpdir(), 'portolan-review-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const byCommand = join(root, 'policies')
+  cpSync(original, byCommand, { recursive: true })
+  await textOf(summary(page)).toContain(`The demo writes to ${directory}`)
+  await button(page, 'Write files').click()
+  await textOf(summary(page)).toMatch(/^READY.*Wrote/s)
   const commands = await page.locator('details .command-line code').allTextContents()
   // `policy allow` reads a workload that no line has from the kubeconfig's cluster, and the demo has only files.
   const withObjects = (line: string) =>
     line.includes('--broker') ? line : `${line} --from samples/demo --from samples/demo-teams`
-  await runCommands(
-    commands.map((line) => withObjects(line).replace(' policies ', ` ${byCommand} `).replace('URL', demo.url)),
-  )
+  await runCommands(commands.map((line) => withObjects(line).replace(directory, byCommand)))
   // The demo goes on recording, and the comments count the connections.
   const withoutCounts = (tree: object) => JSON.stringify(tree).replaceAll(/\d+ connections?/g, '')
-  expect(withoutCounts(readUnmarkedTree(unpacked))).toBe(withoutCounts(readUnmarkedTree(byCommand)))
-  return unpacked
+  expect(withoutCounts(readUnmarkedTree(directory))).toBe(withoutCounts(readUnmarkedTree(byCommand)))
 }
 
-test('six answers lead from Overview to the intruder failing, and the archive has the files of the command', async () => {
+test('six answers lead from Overview to the intruder failing, and the written files are those of the command', async () => {
   const { page } = await open(demo.url, { permissions: ['clipboard-read', 'clipboard-write'] })
   await textOf(page.getByRole('region', { name: 'Namespaces with default deny' })).toMatch(/1\s+of 12 namespaces/)
   await link(page, 'Start the review').click()
@@ -73,7 +103,7 @@ test('six answers lead from Overview to the intruder failing, and the archive ha
   expect(await page.locator('dialog pre').textContent()).not.toMatch(/ReplicaSet|without a record/)
   await page.keyboard.press('Escape')
 
-  const unpacked = await expectArchiveOfCommands(page)
+  await expectFilesOfCommands(page)
 
   await link(page, 'Waiting').click()
   await textOf(page.getByRole('region', { name: /^Team/ }).locator('h2, b')).toBe(
@@ -93,25 +123,6 @@ test('six answers lead from Overview to the intruder failing, and the archive ha
   await internet.toMatch(/port$/)
   await page.getByLabel('Time range').selectOption('-1h')
   await internet.toContain('not used')
-
-  await link(page, 'Review').click()
-  await button(page, 'Scope').click()
-  const own = (spec: string): Promise<void> => {
-    const head = 'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: { name: own, namespace: billing }'
-    writeFileSync(join(unpacked, 'own.yaml'), `# <img src=x>\n${head}\nspec:\n${spec}`)
-    return page.getByLabel('Load your directory').setInputFiles(unpacked)
-  }
-  await own('  podSelector: [\n')
-  await textOf(page.locator('.notice.bad')).toContain('policies/own.yaml')
-  await own('  podSelector: { matchLabels: { app: invoices } }\n  ingress:\n    - ports: [{ port: 9999 }]\n')
-  await textOf(item(page)).toContain('9999')
-  await item(page)
-    .getByRole('button', { name: /Delete the rule/ })
-    .click()
-  await textOf(summary(page)).toMatch(/^READY/)
-  const changed = page.getByRole('region', { name: /changed files/i })
-  await changed.getByText('policies/own.yaml', { exact: true }).click()
-  await textOf(changed).toMatch(/# <img src=x>.*^- +- ports/ms)
 })
 
 test('in the closed demo, ten clicks remove one caller of the database, allow another, and get the files', async () => {
@@ -132,13 +143,18 @@ test('in the closed demo, ten clicks remove one caller of the database, allow an
   await page.getByRole('option', { name: 'billing/invoices' }).click()
   await button(page, 'Allow').click()
   await ingress.toMatch(/billing\/invoices New\s+TCP 5432\s+Allowed by a line.*shop\/web Removed/s)
-  await link(page, 'Review and download files').click()
+  await link(page, 'Review and write files').click()
   await textOf(summary(page)).toMatch(/^READY/)
-  await expectArchiveOfCommands(page)
+  await expectFilesOfCommands(page)
 })
 
 test('the demo prints under ten lines and shows a map that updates live, without overlapping labels', async () => {
-  expect(demo.output().split('\n').length).toBeLessThan(10)
+  expect(
+    demo
+      .output()
+      .replaceAll(/^Wrote .*\n/gm, '')
+      .split('\n').length,
+  ).toBeLessThan(10)
   const { page } = await open(map())
   await page.getByText('Sample data').waitFor()
   await edgesOf(page).toHaveLength(12)
@@ -211,6 +227,8 @@ test('Build policy drafts a policy, and the rule list, YAML and denied flows upd
   await textOf(impact(page)).toContain('its merged rules allow pods that were not recorded on 5432/TCP')
   await page.getByLabel('Merge rules').selectOption('')
   await page.getByLabel('Allow recycled IPs').click()
+  await textOf(impact(page)).toContain('10.244.1.31 → shop/db:5432 (seen on only one day) gets no rule')
+  await addDatabaseRule(page, '10.244.1.31/32')
   await textOf(impact(page)).toContain('No connection would be denied')
   // The rule for the unattributed IP admits the pod that has this IP now.
   await textOf(impact(page)).toMatch(/allows traffic that was dropped.*analytics\/report/s)
@@ -229,10 +247,7 @@ test('Build policy drafts a policy, and the rule list, YAML and denied flows upd
 
   await button(page, /^Allow shop\/catalog/).click()
   await button(page, 'Remove ingress rule app=catalog').click()
-  await button(page, 'Add ingress rule').click()
-  await page.getByLabel('Pod labels or CIDR').fill('app=catalog')
-  await page.getByLabel('Port', { exact: true }).fill('5432')
-  await button(page, 'Add rule').click()
+  await addDatabaseRule(page, 'app=catalog')
   await textOf(impact(page)).toContain('No connection would be denied')
 
   await editor.press('ControlOrMeta+a')
@@ -258,8 +273,10 @@ test('Build policy drafts a policy, and the rule list, YAML and denied flows upd
 
 test('audit mode reports a new flow that the draft would deny', async () => {
   const { page } = await open(demo.url + builder)
+  await addDatabaseRule(page, '10.244.1.31/32')
+  await textOf(impact(page)).toContain('No connection would be denied')
   await button(page, 'Start in audit mode').click()
-  await textOf(impact(page)).toContain('Running since')
+  await textOf(impact(page)).toMatch(/Running since.*24 hours before the start/s)
   const flow = {
     pod_name: 'db-0',
     pod_namespace: 'shop',
@@ -292,22 +309,63 @@ test('audit mode reports a new flow that the draft would deny', async () => {
   await button(page, 'Start in audit mode').waitFor()
 })
 
-test('the loaded settings name the teams, and the download is unpacked over the directory', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'portolan-review-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  writeFileSync(join(directory, '.portolan.yaml'), 'ownerLabel: app\n')
-  const { page } = await open(`${demo.url}/review`)
-  await button(page, 'Scope').click()
-  await page.getByLabel('Load your directory').setInputFiles(directory)
-  await page.getByRole('dialog').waitFor({ state: 'detached' })
-  await button(page, 'Scope').click()
-  await page.getByLabel('All, except those of the platform').check()
-  await button(page, 'Use this scope').click()
-  await page.getByLabel('Search the questions').fill('marketing/blog')
-  await textOf(item(page).locator('header')).toContain('Team blog')
-  await answer(page, /^Block/).click()
+test('the blocked connection can be allowed, and the intruder is still asked about', async () => {
+  const { page } = await open(`${demo.url}/review?find=analytics/report`)
+  await textOf(item(page)).toMatch(/^Blocked now.*analytics\/report → shop\/db:5432/s)
+  await answer(page, /^Allow/).click()
   await button(page, 'Summary').click()
-  await textOf(summary(page)).toMatch(/Unpack the archive over your directory.*tar -xzf policies\.tar\.gz/s)
+  await textOf(summary(page)).toMatch(/Open questions.*marketing\/blog.*\+ allow analytics\/report -> shop\/db:5432/s)
+  const files = await page.locator('.access-lines h3').allInnerTexts()
+  expect(files).toEqual([...new Set(files)])
+})
+
+test('the builder and generate leave the intruder out of a short time range too', async () => {
+  const { page } = await open(`${demo.url}/policy?target=billing/ledger&since=-74h&until=-1d`)
+  await textOf(impact(page)).toMatch(/would be denied.*marketing\/blog.*an intruder can have made it/s)
+  await textOf(page.getByRole('region', { name: 'Rules' })).toContain('app=invoices')
+  expect(await page.getByRole('region', { name: 'Rules' }).innerText()).not.toContain('app=blog')
+  const range = ['--since', '74h', '--until', '1d']
+  const { code, out } = await runWords(['generate', 'networkpolicy', 'billing/ledger', '--broker', demo.url, ...range])
+  expect([code, out.match(/app: (blog|invoices)/g)]).toEqual([1, ['app: invoices']])
+})
+
+test('slow connections do not count as failed, on the page or in its export', async () => {
+  const { page } = await open(`${demo.url}/flows?from.workload=shop/web`)
+  const row = page.getByRole('row', { name: /Slow backend/ })
+  await textOf(row).toContain('catalog')
+  expect(await row.innerText()).not.toContain('failed')
+  expect(String(await downloaded(page, 'CSV'))).toMatch(/^shop\/web,shop\/catalog,8080\/TCP,allowed,\d+,0,\d+,slow,/m)
+  await page.getByLabel('Search connections').fill('failed')
+  await textOf(page.locator('.flow b')).toBe('web\ncheckout')
+})
+
+test('the export of the flow records has the rows of the table, and a port can have its protocol', async () => {
+  const { page } = await open(`${demo.url}/flows?view=records&ip=10.244.1.31&port=5432/TCP`)
+  await textOf(page.locator('.flow')).toContain('both ends')
+  const rowCount = Number(await page.locator('[aria-rowcount]').getAttribute('aria-rowcount'))
+  expect(
+    String(await downloaded(page, 'CSV'))
+      .trim()
+      .split('\r\n'),
+  ).toHaveLength(rowCount)
+  await page.goto(`${demo.url}/flows?view=records&ip=10.244.1.31&port=5432/UDP`)
+  await page.getByText('No flows match').waitFor()
+})
+
+test('an export names a hidden workload, and the search shows it again', async () => {
+  const { page } = await open(map())
+  await button(page, /^shop\/cache,/).click()
+  await button(details(page), 'Hide').click()
+  await button(page, /^shop\/cache,/).waitFor({ state: 'detached' })
+  expect(String(await downloaded(page, 'Export SVG'))).toContain('hidden: shop/cache')
+  await page.getByRole('searchbox').fill('cache')
+  await page.keyboard.press('Enter')
+  await textOf(details(page)).toMatch(/^cache/)
+})
+
+test('with Services on the map, the panel of a workload still lists its real callers', async () => {
+  const { page } = await open(`${map()}&services=1&select=shop/StatefulSet/cache`)
+  await textOf(page.getByRole('region', { name: 'Callers' }).locator('b')).toBe('catalog')
 })
 
 test('an item links to its flows, a usual connection can be blocked, and an old link opens the review', async () => {

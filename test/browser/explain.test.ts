@@ -1,5 +1,5 @@
 /** The problems of the demo, the page that explains each, and each screen beside the JSON of its command, in Chromium. */
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import type { Locator } from 'playwright-core'
@@ -59,6 +59,21 @@ test('a pasted error takes neither the source nor the port of the earlier questi
   expect(await fields()).toEqual(['analytics/report', '5432'])
   await box.fill('dial tcp 10.96.0.50:8080: i/o timeout')
   expect(await fields()).toEqual(['', ''])
+})
+
+test('a pasted URL is asked for any client, and an arrow separates the ends', async () => {
+  const { page } = await open(`${demo.url}/path?source=analytics/report&target=shop/db&dport=5432`)
+  const explain = async (text: string) => {
+    await page.getByLabel('Target or error text').fill(text)
+    await button(page, 'Explain').click()
+  }
+  await explain('https://shop.example.com/reports')
+  await textOf(page.locator('.headline')).toContain('wrong selector')
+  await explain('shop/web -> shop/checkout:80')
+  await textOf(page.locator('.headline')).toMatch(/^shop\/web sometimes fails to call shop\/checkout:80/)
+  await explain(readFileSync('samples/logs/proxy.txt', 'utf8'))
+  await textOf(page.getByRole('main')).toContain('portolan flows analytics/svc/report --since')
+  expect((await runWords(['flows', 'analytics/svc/report', '--broker', demo.url])).code).toBe(0)
 })
 
 test('an opened manifest can be UTF-16, and an error beside it asks for the client', async () => {

@@ -2,7 +2,18 @@
 import { afterAll, beforeAll, expect } from 'vitest'
 import type { NetworkMap } from '#query/map/network-map'
 import { expectLegible } from './legibility'
-import { button, details, edgesOf, link, seriousViolations, startServer, test, textOf, withBrowser } from './steps'
+import {
+  button,
+  details,
+  downloaded,
+  edgesOf,
+  link,
+  seriousViolations,
+  startServer,
+  test,
+  textOf,
+  withBrowser,
+} from './steps'
 
 const open = withBrowser()
 let demo: Awaited<ReturnType<typeof startServer>>
@@ -119,4 +130,19 @@ test('a draft with toFQDNs is evaluated with the names that the pods resolved', 
   await textOf(page.locator('.summary h2')).toBe('No connection would be denied')
   await page.getByLabel('toFQDNs').click()
   await rules.toContain('/32')
+})
+
+test('the legend and the panel say that the scraper is the client', async () => {
+  const { page } = await open(`${demo.url}/map?port=9100`)
+  await textOf(page.locator('.legend')).toContain('Nearly all are called by prometheus')
+  await page.goto(`${demo.url}/map?in=orders&select=orders/Deployment/orders-api`)
+  await textOf(page.getByRole('region', { name: 'Callers' })).toContain('9100/TCP')
+})
+
+test('the export of the matrix has one row for each cell and port', async () => {
+  const { page } = await open(`${demo.url}/map?hubs=1&dns=1`)
+  const rows = String(await downloaded(page, 'Export CSV')).split('\r\n')
+  const keys = rows.map((row) => row.split(',').slice(0, 3).join())
+  expect(keys.length).toBeGreaterThan(100)
+  expect(keys).toEqual([...new Set(keys)])
 })

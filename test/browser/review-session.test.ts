@@ -1,6 +1,7 @@
 /** `policy review --web` in Chromium, for the README's shop: no answer is lost, and each refusal has its way out. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
@@ -8,7 +9,7 @@ import { afterAll, beforeAll, expect, vi } from 'vitest'
 import { readTree } from '../support/read-tree'
 import { runWords } from '../support/run-words'
 import { answer, answerAll, item, progress, serveReview, shop, summary } from './review-steps'
-import { button, link, test, textOf, withBrowser } from './steps'
+import { button, downloaded, link, test, textOf, withBrowser } from './steps'
 
 const open = withBrowser()
 const root = mkdtempSync(join(tmpdir(), 'portolan-session-'))
@@ -56,6 +57,13 @@ async function stateGuarantee(page: Page, client: string, server: string, ports:
   await page.getByRole('combobox', { name: 'Server' }).fill(server)
   await page.getByRole('combobox', { name: 'Ports' }).fill(ports)
   await page.getByLabel('Reason (optional)').press('Enter')
+}
+
+async function allowOnAccess(page: Page, client: string, reason = '') {
+  await button(page, 'Allow a connection').click()
+  await page.getByRole('combobox', { name: 'Client' }).fill(client)
+  await page.getByLabel('Reason (optional)').fill(reason)
+  await saved(page, () => page.getByLabel('Reason (optional)').press('Enter'))
 }
 
 async function write(page: Page) {
@@ -116,9 +124,7 @@ test('two tabs show the same answers, also after a discard and a write', async (
 test('Access follows a command in a terminal, and an earlier answer does not delete its line', async () => {
   const { run, openAccess, read } = await closedShop()
   const page = await openAccess('shop/db')
-  await button(page, 'Allow a connection').click()
-  await page.getByRole('combobox', { name: 'Client' }).fill('edge/proxy')
-  await saved(page, () => page.getByLabel('Reason (optional)').press('Enter'))
+  await allowOnAccess(page, 'edge/proxy')
   await rowsOf(page, 'Ingress').toMatch(/edge\/proxy New.*Allowed/s)
   await run('block', 'edge/proxy', 'shop/db:5432', '--reason', 'no way')
   await notice(page).toMatch(/would override .deny edge\/proxy.*no way/s)
@@ -216,4 +222,115 @@ test('a team answers with a reason, and learns that only other teams have open i
   await button(page.getByRole('row', { name: /files\.example\.net/ }), 'Block').click()
   await link(page, 'See the change').click()
   await textOf(page.getByRole('region', { name: 'Changed access' })).toMatch(/deny .*files\.example\.net.*not ours/)
+})
+
+test('an earlier answer does not replace the wait of a colleague, until the user gives it again', async () => {
+  const { directory, run, openAccess, read } = await closedShop()
+  const page = await openAccess('shop/api')
+  await allowOnAccess(page, 'shop/backup', 'nightly export')
+  await rowsOf(page, 'Ingress').toMatch(/shop\/backup New/)
+  const wait = `wait shop/backup -> shop/api:8080 | date=${new Date().toISOString().slice(0, 10)} owner=security`
+  appendFileSync(join(directory, 'portolan-access.txt'), `${wait}\n`)
+  await run('compile')
+  await notice(page).toMatch(/would override .wait shop\/backup/)
+  await rowsOf(page, 'Ingress').toContain('shop/backup Waiting')
+  await button(page, 'Give the same answer again').click()
+  await write(page)
+  expect(read('access')).toMatch(/^allow shop\/backup -> shop\/api:8080 .*nightly export/m)
+})
+
+test('a hand edit pauses the page until it is compiled, and keeps the answers', async () => {
+  const { directory, run, openAccess, read } = await closedShop()
+  const page = await openAccess('shop/db')
+  await button(page, 'Block shop/backup → shop/db:5432').click()
+  await page.getByLabel('Reason (optional)').fill('has moved')
+  await button(dialog(page), 'Block').click()
+  await allowOnAccess(page, 'edge/proxy', 'reports')
+  const path = join(directory, 'portolan-access.txt')
+  const text = readFileSync(path, 'utf8')
+  const paused = textOf(page.getByRole('alert'))
+  writeFileSync(path, `${text}allow shop/backup ->\n`)
+  await paused.toMatch(/paused.*portolan-access\.txt:\d+.*Your 2 answers are kept/s)
+  writeFileSync(path, `${text}allow shop/backup -> shop/api:8080\n`)
+  await paused.toMatch(/portolan policy compile \S+policies.*Your 2 answers are kept/s)
+  await run('compile')
+  await write(page)
+  for (const line of [
+    /^deny shop\/backup.*has moved/m,
+    /^allow edge\/proxy.*reports/m,
+    /^allow shop\/backup -> shop\/api/m,
+  ])
+    expect(read('access')).toMatch(line)
+})
+
+test('a violation offers no removal that would leave the access, and counts only for its own namespace', async () => {
+  const directory = newDirectory()
+  const cluster = ['-A', ...shop.slice(2)]
+  const answers = ['--start', 'shop', '--start', 'edge', '--allow', 'all', '--deny', 'febf6d34', '--deny', '548c4bc7']
+  const exceptions = ['api', 'backup'].flatMap((name) => ['--except', `shop/${name} -> shop/db:5432`])
+  await runWords(['policy', 'review', directory, ...cluster, ...answers, '--never', '* -> shop/db:5432', ...exceptions])
+  cpSync('samples/review-change/debug.yaml', join(directory, 'debug.yaml'))
+  const { page } = await open((await serveReview([directory, ...cluster])).url.href)
+  const guarantees = page.getByRole('region', { name: 'Guarantees' })
+  await textOf(guarantees).toMatch(/A block would not end shop\/web → shop\/db:5432/)
+  expect(await button(page, /^Remove this access/).count()).toBe(0)
+  const { out } = await runWords(['policy', 'review', directory, ...cluster, '-o', 'json'])
+  const isViolated = ({ items }) => items.some(({ code }) => code === 'guarantee-violated')
+  expect(JSON.parse(out).namespaces.filter(isViolated)).toMatchObject([{ namespace: 'shop' }])
+})
+
+test('a guarantee holds beside an unrelated chart, also right after Continue', async () => {
+  const directory = newDirectory()
+  execFileSync('git', ['init', '-q', join(directory, '..')])
+  cpSync('charts', join(directory, '../charts'), { recursive: true })
+  await runWords([
+    'policy',
+    'review',
+    directory,
+    ...shop,
+    '--allow',
+    'usual',
+    '--deny',
+    'febf6d34',
+    '--deny',
+    '548c4bc7',
+  ])
+  const first = await serveReview([directory, ...shop])
+  const before = (await open(first.review)).page
+  await stateGuarantee(before, 'shop/web', 'shop/db', '5432')
+  await textOf(summary(before)).toMatch(/^READY.*never shop\/web -> shop\/db:5432 holds/s)
+  await first.stop()
+  const { page } = await open((await serveReview([directory, ...shop])).url.href)
+  await button(page, 'Continue').click()
+  await textOf(page.getByRole('region', { name: 'Guarantees' })).toMatch(/Never shop\/web.*holds/s)
+})
+
+test('an answer has only its own reason, and Waiting has the order of the question', async () => {
+  const directory = newDirectory()
+  const asked = ['--ask', '548c4bc7', '--reason', 'who is this', '--deny', 'febf6d34', '--allow', 'usual']
+  await runWords(['policy', 'review', directory, ...shop, ...asked])
+  const { url } = await serveReview([directory, ...shop])
+  const { page } = await open(`${url.origin}/waiting${url.hash}`)
+  await textOf(page.locator('.row-answers button')).toBe('Allow by address\nAllow the internet\nBlock')
+  await button(page, 'Allow the internet').click()
+  await link(page, 'See the change').click()
+  await button(page, 'Write files').click()
+  await textOf(summary(page)).toContain('Wrote')
+  const lines = readTree(directory)['portolan-access.txt']
+  expect(lines).toContain('allow shop/web -> internet:443')
+  expect(lines).not.toContain('who is this')
+})
+
+test('Allow on a denial of every port asks for the port, and the map from there names no filter', async () => {
+  const { run, openAccess, read } = await closedShop()
+  await run('block', 'edge/proxy', 'shop/db')
+  const page = await openAccess('shop/db')
+  await button(page, 'Allow edge/proxy → shop/db:1-65535').click()
+  expect(await page.getByRole('combobox', { name: 'Ports' }).inputValue()).toBe('5432')
+  await button(dialog(page), 'Allow').click()
+  await link(page, 'Map').click()
+  expect(String(await downloaded(page, 'Export SVG'))).toContain('>Observed traffic<')
+  await link(page, 'Access').click()
+  await write(page)
+  expect(read('access')).toMatch(/^allow edge\/proxy -> shop\/db:5432/m)
 })

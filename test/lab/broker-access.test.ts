@@ -1,8 +1,11 @@
 /** Kubernetes tokens against a real API server, with the chart's RBAC rules. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { type ClusterClient, connectCluster } from '#sources/cluster/client'
+import { buildProgram } from '../broker/broker-process'
 import { flowPost, podPost, servicePost } from '../broker/messages'
 import { openBroker, type TestBroker } from '../broker/running-broker'
+import { launchChromium, visit } from '../browser/chromium'
+import { button, link, textOf } from '../browser/steps'
 import { chartPath } from './chart'
 import type { Json } from './control-plane'
 import { describeLab } from './describe-lab'
@@ -39,6 +42,7 @@ describeLab('broker access with Kubernetes tokens', () => {
     })
 
   beforeAll(async () => {
+    buildProgram()
     lab = await startLab({ controllers: false })
     const values = '--set=broker.kubernetesAuth=true,broker.readCluster=false,broker.tls.existingSecret=tls'
     await lab.apply(await lab.hub.run(['helm', 'template', 'portolan', chartPath, values]))
@@ -160,6 +164,25 @@ describeLab('broker access with Kubernetes tokens', () => {
         'hidden-db',
       )
     }
+  })
+
+  test('a user signs in to the web UI with a Kubernetes token, and sees the flows that RBAC allows', async () => {
+    await send('/api/v1/flows', [flowPost(hiddenFlow)])
+    const browser = await launchChromium()
+    onTestFinished(() => browser.close())
+    const signIn = async (token: string) => {
+      const { page } = await visit(browser, `${broker.url}/flows?view=records`)
+      await page.getByLabel('Token').fill(token)
+      await button(page, 'Sign in').click()
+      return page
+    }
+    await textOf((await signIn('mistyped')).getByRole('main')).toContain('rejected this token')
+    await textOf((await signIn(await tokenOf('viewer'))).locator('.flow')).toContain('hidden-db')
+    const page = await signIn(await tokenOf('developer'))
+    await textOf(page.locator('.flow')).toContain('203.0.113.1')
+    expect(await page.getByRole('main').innerText()).not.toContain('hidden')
+    await link(page, /^Problems/).click()
+    await textOf(page.getByRole('main')).toContain('This token reads only some namespaces')
   })
 
   test('the live stream filters both replayed and new flows', async () => {

@@ -1,4 +1,4 @@
-/** Random sequences of answers, undos, restarts and commands, in two tabs of `policy review --web`, against a list of the answers. */
+/** Random sequences of answers, undos, restarts, commands and hand edits, in two tabs of `policy review --web`, against a list of the answers. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,6 +6,7 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { serveReview } from '#cli/policy/review-in-browser'
 import { decisionsOfChange } from '#query/inbox/access/access-change'
+import { toRequested } from '#query/inbox/requested-decision'
 import {
   pendingOf,
   roundsOf,
@@ -13,6 +14,7 @@ import {
   withAllChecked,
   withOwnRound,
   withoutDecision,
+  withoutUnfit,
   withRefusal,
 } from '#query/inbox/review-session'
 import { openSessionClient } from '../../src/web/review/session-client'
@@ -33,7 +35,21 @@ const tab = fc.constantFrom(0, 1)
 const change = { client: fc.constantFrom(...clients), action: fc.constantFrom('allow', 'block') }
 const step = fc.oneof(
   { weight: 5, arbitrary: fc.record({ kind: fc.constant('answer'), tab, ...change }) },
+  {
+    weight: 5,
+    arbitrary: fc.record({
+      kind: fc.constant('question'),
+      tab,
+      client: change.client,
+      action: fc.constantFrom('allow', 'block', 'ask'),
+    }),
+  },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('command'), ...change }) },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('wait'), client: change.client }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({ kind: fc.constant('edit'), tab, client: change.client, isBroken: fc.boolean() }),
+  },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('write'), tab }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('look'), tab }) },
   fc.record({ kind: fc.constant('undo'), tab }),
@@ -44,12 +60,22 @@ const step = fc.oneof(
 type Step = typeof step extends fc.Arbitrary<infer Value> ? Value : never
 type Cluster = ReturnType<typeof statedCluster>
 
-/** `saw` has the lines of the screen on which the user gave it. */
-type Answer = { readonly number: string; readonly client: string; readonly action: string; readonly saw: string[] }
+/** `saw` has the lines of the screen on which the user gave it, and `after` the numbers of the answers on that screen. */
+type Answer = {
+  readonly number: string
+  readonly client: string
+  readonly action: string
+  readonly saw: string[]
+  readonly after?: string[]
+}
+
+const accessFile = 'policies/shop/portolan-access.txt'
+const letters = { allow: 'a', block: 'b', ask: 'o' }
+const verbs = { allow: 'allow', block: 'deny', ask: 'wait' }
 
 /** Each line has a reason of its own, so a line that was replaced differs from the earlier one. */
 function linesOf(cluster: Cluster): string[] {
-  return cluster.read('policies/shop/portolan-access.txt').match(/^(allow|deny) .* -> shop\/db:8080.*/gm) ?? []
+  return cluster.read(accessFile).match(/^(allow|deny|wait) .* -> shop\/db:8080.*/gm) ?? []
 }
 
 async function start(cluster: Cluster) {
@@ -68,21 +94,36 @@ async function start(cluster: Cluster) {
     if (!response.ok) throw new Error(reply.detail)
     return reply
   }
-  const tabs = [0, 1].map(() => ({ shared: openSessionClient(post, () => {}), linesDigest: '', saw: [] as string[] }))
+  const tabs = [0, 1].map(() => ({
+    shared: openSessionClient(post, () => {}),
+    linesDigest: '',
+    saw: [],
+    after: [],
+    rows: [],
+  }))
   return { stop: server.stop, post, tabs }
 }
 
 async function play(steps: readonly Step[]): Promise<void> {
-  const cluster = statedCluster({
-    workloads: [...clients, 'shop/api', 'shop/db'],
-    calls: [['shop/api', 'shop/api', 8080]],
-  })
+  const workloads = [...clients, 'shop/api', 'shop/db']
+  const cluster = statedCluster({ workloads, calls: [['shop/api', 'shop/api', 8080]] })
   await cluster.close()
+  // Each of these calls is a question.
+  cluster.record({
+    workloads,
+    calls: [['shop/api', 'shop/api', 8080], ...clients.map((client) => [client, 'shop/db', 8080] as const)],
+  })
+  const compile = async () =>
+    expect(await cluster.run('policy', 'compile', './policies', '--from', './cluster.yaml')).toMatchObject({ code: 0 })
   let run = await start(cluster)
   let answers: readonly Answer[] = []
+  const clientOf = new Map<string, string>()
   let scope: readonly string[] | undefined
   const keptOf = (at: number) => run.tabs[at].shared.state().kept
-  const requestOf = (at: number) => ({ start: keptOf(at).session.start, rounds: roundsOf(keptOf(at).session) })
+  const requestOf = (at: number) => ({
+    start: keptOf(at).session.start,
+    rounds: roundsOf(keptOf(at).session).map((round) => round.map(toRequested)),
+  })
   const update = (at: number, next: SessionChange) => {
     const { shared, linesDigest } = run.tabs[at]
     return shared.change((session) => next({ ...session, linesDigest }))
@@ -93,14 +134,22 @@ async function play(steps: readonly Step[]): Promise<void> {
     if (pendingOf(keptOf(at).session).length > 0) await update(at, withAllChecked)
     const request = requestOf(at)
     const { screen, refusal } = await run.post('/api/v1/cluster-review', request)
-    if (screen !== undefined)
-      return void Object.assign(run.tabs[at], { linesDigest: screen.linesDigest, saw: linesOf(cluster) })
+    if (screen !== undefined) {
+      const rows = [...screen.cards, ...screen.waiting].flatMap((card) => (card.rows.length > 0 ? card.rows : card))
+      const shown = { linesDigest: screen.linesDigest, saw: linesOf(cluster), rows }
+      return void Object.assign(run.tabs[at], shown, { after: answers.map(({ number }) => number) })
+    }
+    expect(refusal.uncompiled).toBeUndefined()
     const { reason } = request.rounds[refusal.round][refusal.index]
     const refused = answers.find(({ number }) => number === reason)
     const [seen, present] = [refused.saw, linesOf(cluster)].map((lines) =>
       lines.filter((one) => one.includes(refused.client)),
     )
-    expect(seen, `${refusal.message}, although its lines are as the user saw them`).not.toEqual(present)
+    // Another answer, or its undo, can end a question.
+    const isOfClient = (number: string) => clientOf.get(number) === refused.client
+    const earlier = answers.slice(0, answers.indexOf(refused)).map(({ number }) => number)
+    if (refused.after === undefined || refused.after.filter(isOfClient).join() === earlier.filter(isOfClient).join())
+      expect(seen, `${refusal.message}, although its lines are as the user saw them`).not.toEqual(present)
     await update(at, (session) => withRefusal(session, refusal))
     expect(keptOf(at).session.refused.map(({ decision }) => decision.reason)).toContain(reason)
     answers = answers.filter((one) => one !== refused)
@@ -127,14 +176,14 @@ async function play(steps: readonly Step[]): Promise<void> {
     const written = answers.filter(({ number }) => numbers.includes(number))
     for (const line of before.filter((one) => !after.includes(one))) {
       const { saw } = written.findLast(({ client }) => line.includes(client)) ?? { saw: [] }
-      // Only its reason differs if the line is still there.
-      const isKept = after.some((one) => one.split(' |')[0] === line.split(' |')[0])
+      const decisionOf = (text: string) => `${text.split(' |')[0]} ${/reason="[^"]*"/.exec(text)}`
+      const isKept = after.some((one) => decisionOf(one) === decisionOf(line))
       if (!isKept) expect(saw).toContain(line)
     }
     for (const client of clients) {
       const { action } = written.findLast((one) => one.client === client) ?? {}
-      const verbs = after.filter((line) => line.includes(client)).map((line) => line.split(' ')[0])
-      if (action !== undefined) expect(verbs).toEqual([action === 'allow' ? 'allow' : 'deny'])
+      const found = after.filter((line) => line.includes(client)).map((line) => line.split(' ')[0])
+      if (action !== undefined) expect(found).toEqual([verbs[action]])
     }
     answers = answers.filter((one) => !written.includes(one))
     await look(at)
@@ -149,18 +198,52 @@ async function play(steps: readonly Step[]): Promise<void> {
     expect(keptOf(0).hasOffer).toBe(answers.length > 0)
     if (answers.length > 0) await run.tabs[0].shared.call('resume')
     else scope = undefined
+    // An answer whose question has changed stays saved, until the user discards it.
+    const { unfit } = keptOf(0).session
+    const listed = unfit.flatMap(({ decisions }) => decisions.map(({ saved }) => saved.reason))
+    answers = answers.filter(({ number, after }) => after === undefined || !listed.includes(number))
+    await update(0, (session) => withoutUnfit(session, unfit))
     await look(0)
     await look(1)
+  }
+  const edit = async (at: number, client: string, isBroken: boolean): Promise<void> => {
+    const text = cluster.read(accessFile)
+    if (text.includes(`shop/api -> ${client}`)) return
+    cluster.write(accessFile, `${text}${isBroken ? '<<<<<<< ours' : `allow shop/api -> ${client}:8080`}\n`)
+    await run.tabs[at].shared.sync()
+    const { generation } = keptOf(at)
+    const { refusal } = await run.post('/api/v1/cluster-review', requestOf(at)).catch(() => ({}))
+    if (refusal !== undefined) expect(refusal.uncompiled, refusal.message).toBeDefined()
+    if (isBroken) cluster.write(accessFile, text)
+    else await compile()
+    await run.tabs[at].shared.sync()
+    expect(keptOf(at).generation).not.toBe(generation)
   }
   try {
     await look(0)
     await look(1)
     for (const [at, one] of steps.entries()) {
       const number = `step ${at}`
+      if ('client' in one) clientOf.set(number, one.client)
       if (one.kind === 'answer') {
         answers = [...answers, { ...one, number, saw: run.tabs[one.tab].saw }]
         await answer(one.tab, number, one.client, one.action)
-      } else if (one.kind === 'undo') {
+      } else if (one.kind === 'question') {
+        const { rows, saw, after } = run.tabs[one.tab]
+        const row = rows.find(({ title }) => title.startsWith(`${one.client} → shop/db`))
+        const chosen = row?.answers.find(({ letter }) => letter === letters[one.action])
+        if (chosen === undefined) continue
+        answers = [...answers, { ...one, number, saw, after }]
+        const decisions = chosen.decisions.map((decision) => ({ ...decision, reason: number, title: number, text: '' }))
+        await update(one.tab, (session) => withOwnRound(session, decisions))
+      } else if (one.kind === 'wait') {
+        const own = linesOf(cluster).filter((line) => line.includes(one.client))
+        const others = own.reduce((text, line) => text.replace(`${line}\n`, ''), cluster.read(accessFile))
+        const fields = `date=${new Date().toISOString().slice(0, 10)} owner=security reason="${number}"`
+        cluster.write(accessFile, `${others}wait ${one.client} -> shop/db:8080 | ${fields}\n`)
+        await compile()
+      } else if (one.kind === 'edit') await edit(one.tab, one.client, one.isBroken)
+      else if (one.kind === 'undo') {
         const undone = keptOf(one.tab).session.decisions.slice(-1)
         answers = answers.filter(({ number }) => number !== undone[0]?.reason)
         await update(one.tab, (session) => withAllChecked(undone.reduce(withoutDecision, session)))

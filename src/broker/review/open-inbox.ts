@@ -1,5 +1,6 @@
 /** The answers to a browser about one record and one directory of policy files. */
 
+import { isDeepStrictEqual } from 'node:util'
 import type { Finding } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { QueryError } from '#diagnosis/context/query-error'
@@ -10,6 +11,7 @@ import { summarizeReview } from '#policies/review/summarize-review'
 import { layOutAuditReport } from '#policies/words/lay-out-audit'
 import { writeMarkdown } from '#policies/words/write-markdown'
 import { type ChangePreview, type ChangeQuestion, previewChange } from '#query/inbox/access/preview-change'
+import { linesOfAnswers } from '#query/inbox/applied-answers'
 import { type AccessQuestion, describeAccess, type OpenAccess } from '#query/inbox/describe-access'
 import { describeScreen, type ReviewScreen } from '#query/inbox/describe-screen'
 import {
@@ -50,9 +52,11 @@ export type ReviewFiles = {
   readonly pullRequest: string
   /** They make the same decisions, one after the other. */
   readonly commands: readonly string[]
+  /** The lines that they add, if the review has no files. */
+  readonly lines: readonly string[]
 }
 
-export type InboxFilesRequest = Session & { readonly omitsPullRequest?: boolean | undefined }
+type InboxFilesRequest = Session & { readonly omitsPullRequest?: boolean | undefined }
 
 export type ScreenResult = { readonly screen: ReviewScreen } | { readonly refusal: Refusal }
 
@@ -62,6 +66,8 @@ export type Inbox = {
   readonly access: (session: Session, question: AccessQuestion) => OpenAccess
   /** The last round of the session makes the change. */
   readonly preview: (session: Session, question: ChangeQuestion) => ChangePreview
+  /** Returns one round with all decisions, if that changes the files in the same way. */
+  readonly fewestRounds: (session: Session) => Session['rounds']
   readonly review: (session: Session) => ClusterReview
   readonly changedPaths: (session: Session) => readonly string[]
 }
@@ -96,7 +102,8 @@ export function openInbox(sources: InboxSources): Inbox {
       if ('message' in proven) return { refusal: proven }
       const { review, plan, changes } = describe(proven)
       const setting = { listsUsual, plan, findings, command: sources.command, changedFiles: changes.length }
-      return { screen: describeScreen(proven, review, setting) }
+      const unproven = files === undefined ? session.rounds.flat() : []
+      return { screen: describeScreen(proven, review, { ...setting, unproven }) }
     },
     files(session) {
       const proven = requireProof(session)
@@ -107,6 +114,7 @@ export function openInbox(sources: InboxSources): Inbox {
         changes,
         pullRequest: session.omitsPullRequest ? '' : textOf(proven),
         commands: session.rounds.flatMap((decisions) => printDecisionCommands(decisions, { review: command, place })),
+        lines: files === undefined ? linesOfAnswers(proven.review, session.rounds.flat()) : [],
       }
     },
     access: (session, question) => describeAccess(requireProof(session).review.outcome.assessment, question),
@@ -114,6 +122,13 @@ export function openInbox(sources: InboxSources): Inbox {
       const before = requireProof({ ...session, rounds: session.rounds.slice(0, -1) })
       const after = prove(session)
       return previewChange(before.review, 'message' in after ? after : after.reviews[0], question)
+    },
+    fewestRounds(session) {
+      if (session.rounds.length < 2) return session.rounds
+      const { changes } = describe(requireProof(session))
+      const rounds = [session.rounds.flat()]
+      const joined = prove({ ...session, rounds })
+      return 'review' in joined && isDeepStrictEqual(describe(joined).changes, changes) ? rounds : session.rounds
     },
     review: (session) => requireProof(session).review,
     changedPaths: (session) => describe(requireProof(session)).changes.map(({ path }) => path),

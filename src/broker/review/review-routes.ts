@@ -3,6 +3,7 @@
 import Type from 'typebox'
 import { Failure } from '#base/failure'
 import { parsePattern } from '#policies/patterns/parse-pattern'
+import { fromRequested } from '#query/inbox/requested-decision'
 import {
   AccessRecord,
   ChangePreviewRecord,
@@ -18,7 +19,7 @@ import { enumSchema } from '#wire/schema-parts'
 import type { App } from '../app'
 import { type Clock, systemClock } from '../clock'
 import { readAccessConfig, rejectInvalidTime, strictQuerySchema } from '../routes/v1-parameters'
-import type { ReviewDesk } from './review-desk'
+import type { DeskRequest, ReviewDesk } from './review-desk'
 
 const path = '/api/v1/cluster-review'
 const maxBodyBytes = 8 * 1024 * 1024
@@ -37,13 +38,17 @@ export function addClusterReviewRoutes(app: App, desk: ReviewDesk, clock: Clock 
     summary: 'Review all namespaces with these decisions, or name the decision that is refused',
     response: { 200: ReviewScreenRecord, ...problems },
   }
-  app.post(path, { ...options, schema: screen }, ({ body }) => desk.screen(body) as Promise<never>)
+  app.post(path, { ...options, schema: screen }, ({ body }) => desk.screen(deskRequestOf(body)) as Promise<never>)
   const files = {
     ...common,
     summary: 'List the files that these decisions change, with the text for a pull request',
     response: { 200: ReviewFilesRecord, ...problems },
   }
-  app.post(`${path}/files`, { ...options, schema: files }, ({ body }) => desk.files(body) as Promise<never>)
+  app.post(
+    `${path}/files`,
+    { ...options, schema: files },
+    ({ body }) => desk.files(deskRequestOf(body)) as Promise<never>,
+  )
   const access = {
     ...common,
     summary: 'List who can reach a workload, and what it can reach',
@@ -64,7 +69,12 @@ export function addClusterReviewRoutes(app: App, desk: ReviewDesk, clock: Clock 
     )
     if (query.since !== undefined && since === undefined) return rejectInvalidTime(reply, 'since') as never
     if (query.until !== undefined && until === undefined) return rejectInvalidTime(reply, 'until') as never
-    return desk.access(body, { ...query, since, until, hops: query.hops === '2' ? 2 : 1 }) as Promise<never>
+    return desk.access(deskRequestOf(body), {
+      ...query,
+      since,
+      until,
+      hops: query.hops === '2' ? 2 : 1,
+    }) as Promise<never>
   })
   const preview = {
     ...common,
@@ -74,16 +84,20 @@ export function addClusterReviewRoutes(app: App, desk: ReviewDesk, clock: Clock 
   }
   app.post(`${path}/preview`, { ...options, schema: preview }, ({ body, query }) => {
     const pattern = parsePattern(query.pattern, 'The connection')
-    return desk.preview(body, { action: query.action, pattern }) as Promise<never>
+    return desk.preview(deskRequestOf(body), { action: query.action, pattern }) as Promise<never>
   })
   const writing = {
     ...common,
-    summary: 'Write the files that these decisions change. Only portolan policy review --web can.',
+    summary: 'Write the files that these decisions change. Only portolan policy review --web and the demo can.',
     response: { 200: WrittenFiles, ...problems },
   }
   app.post(`${path}/write`, { config: { access: 'admin' }, bodyLimit, schema: writing }, async ({ body }) => {
     if (desk.write === undefined)
-      throw new Failure('usage.not-found', 'This server has no checkout. Download the files.')
-    return { written: [...(await desk.write(body))] }
+      throw new Failure('usage.not-found', 'This server has no checkout. Run the commands of these decisions in yours.')
+    return { written: [...(await desk.write(deskRequestOf(body)))] }
   })
+}
+
+function deskRequestOf(body: ClusterReviewRequest): DeskRequest {
+  return { ...body, rounds: body.rounds.map((round) => round.map(fromRequested)) }
 }

@@ -1,4 +1,4 @@
-/** The routes with which the tabs of `--web` and of a recording share their session. The chart's broker has none of them. */
+/** The routes with which the tabs of a checkout and of a recording share their session. The chart's broker has none of them. */
 
 import { ChangedSession, SavedAnswerList } from '#wire/review-session-record'
 import type { App } from '../app'
@@ -14,7 +14,7 @@ export function addSessionRoutes(app: App, keeper: SessionKeeper, access: Scope)
   app.post(`${path}/change`, { ...options, schema: { body: ChangedSession } }, ({ body }) => keeper.change(body))
 }
 
-/** Only `--web` continues the answers of earlier reviews. */
+/** Only a checkout continues the answers of earlier reviews. */
 export function addResumeRoutes(app: App, keeper: SessionKeeper): void {
   const options = { config: { access: 'admin' }, bodyLimit: reviewBodyLimit(app) } as const
   const withAnswers = { ...options, schema: { body: SavedAnswerList } }

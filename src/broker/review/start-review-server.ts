@@ -16,9 +16,10 @@ import { addClusterReviewRoutes } from './review-routes'
 import type { SessionKeeper } from './session-keeper'
 import { addResumeRoutes, addSessionRoutes } from './session-routes'
 
-type ReviewServerOptions = {
-  readonly desk: ReviewDesk
-  readonly keeper: SessionKeeper
+/** A review that writes to `directory`. */
+export type CheckoutReview = { readonly directory: string; readonly desk: ReviewDesk; readonly keeper: SessionKeeper }
+
+type ReviewServerOptions = CheckoutReview & {
   /** Returns the map of all flows that the review has read. */
   readonly readMap: () => Promise<NetworkMap>
   readonly server: ServerRecord
@@ -30,7 +31,7 @@ const usualPort = 8092
 const address = '127.0.0.1'
 
 /** The proof of a large cluster takes longer than a broker's requests may. */
-const requestTimeoutSeconds = 900
+export const requestTimeoutSeconds = 900
 
 /** Starts the server of `--web`. `url` has its token. */
 export async function startReviewServer({

@@ -13,7 +13,8 @@ import { runTask, type TaskArguments, type TaskName, type TaskResult } from '../
 import type { AppliedFollower } from '../applied/follow-applied'
 import type { Broker } from '../broker'
 import type { Clock } from '../clock'
-import type { Upload } from '../review/uploaded-inbox'
+import type { RecordedFor } from '../review/record-inbox'
+import type { CheckoutReview } from '../review/start-review-server'
 import { cachedDirectory } from '../store-directory'
 import { type AddLogs, shareLogs } from './share-logs'
 
@@ -27,8 +28,11 @@ export type UiDependencies = {
   readonly addLogs?: AddLogs | undefined
   readonly isSample?: boolean | undefined
   readonly isReadOnly?: boolean | undefined
-  /** The policy files with which the review of the demo or of a recording starts. */
-  readonly defaultUpload?: Upload | undefined
+  /** Returns the flag with which a command finds this broker. */
+  readonly brokerFlag?: (() => string) | undefined
+  /** Only the demo has a directory of its own. */
+  readonly checkout?: CheckoutReview | undefined
+  readonly recordedFor?: RecordedFor | undefined
   /** Set for `portolan record`, whose review in the terminal resumes the answers that the browser has given. */
   readonly answers?: AnswerStore | undefined
   /** The broker's worker. Without one, tasks run in this thread. */

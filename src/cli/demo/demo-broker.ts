@@ -4,6 +4,7 @@ import { buildTokenRegistry } from '#broker/auth/tokens'
 import { type Clock, systemClock } from '#broker/clock'
 import { listenWithFallbackPort } from '#broker/http/open-port'
 import { openLog } from '#broker/log'
+import { requestTimeoutSeconds } from '#broker/review/start-review-server'
 import { readSettings, type Settings } from '#broker/settings'
 import { type BrokerOptions, type RunningBroker, startBroker } from '#broker/start-broker'
 import { openStore } from '#broker/store/open-store'
@@ -46,7 +47,12 @@ function playedClock(): PlayedClock {
  * No agent reports pods after the replay, so the stale pod sweep is off. A short audit interval shows the effect of a new
  * policy quickly.
  */
-const settings: Settings = { ...readSettings({}).settings, staleAliveSeconds: 0, auditIntervalSeconds: 2 }
+const settings: Settings = {
+  ...readSettings({}).settings,
+  staleAliveSeconds: 0,
+  auditIntervalSeconds: 2,
+  requestTimeoutSeconds,
+}
 
 export async function startDemoBroker(io: Io, options: DemoBrokerOptions): Promise<DemoBroker> {
   const clock = playedClock()
@@ -68,7 +74,7 @@ type Parts = { readonly store: Store; readonly clock: PlayedClock }
 
 export function startDemoBrokerOn(
   io: Io,
-  parts: Pick<BrokerOptions, 'store' | 'clock' | 'objects' | 'isSample' | 'defaultUpload'>,
+  parts: Pick<BrokerOptions, 'store' | 'clock' | 'objects' | 'isSample' | 'checkout'>,
   { listen, mayMove }: DemoBrokerOptions,
 ): Promise<RunningBroker> {
   const start = (port: number): Promise<RunningBroker> =>

@@ -1,11 +1,10 @@
 /** The default demo: a broker with a sample cluster and simulated traffic, for the web UI. */
 
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { systemClock } from '#broker/clock'
 import { openStore } from '#broker/store/open-store'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
-import { decisionsFile } from '#policies/store/decisions'
 import { feedFromFiles } from '#sources/object-feed'
 import { join } from '#system/paths'
 import type { Io } from '../io'
@@ -13,6 +12,7 @@ import { tuneCompilerFor } from '../policy/tune-v8'
 import { sampleDirectory } from '../sample-directory'
 import { reportAt, runDemoAgents } from './demo-agents'
 import { type DemoBrokerOptions, startDemoBrokerOn } from './demo-broker'
+import { createDemoCheckout } from './demo-checkout'
 import { largeCluster } from './large-cluster'
 import { replayLargeCluster } from './play-large'
 import { recordMicros, replaySample } from './play-sample'
@@ -57,14 +57,15 @@ export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Pro
       : replaySample(store, directory, now))
     cleanups.push(traffic.stop)
     if (agentsStart !== undefined) await reportAt(store, cluster, systemClock.now(), agentsStart)
-    const defaultUpload = large ? undefined : { directory: 'policies', files: readSampleFiles(), start: ['all'] }
-    const parts = { store, clock: systemClock, objects, isSample: true, defaultUpload }
+    const checkout = createDemoCheckout(io, options.directory, options.isLarge, (): string => broker.url)
+    const parts = { store, clock: systemClock, objects, isSample: true, checkout }
     const broker = await startDemoBrokerOn(io, parts, options)
     tuneCompilerFor(cluster)
     // The broker closes the store when it stops, so the traffic must end before.
     cleanups.push(broker.stop, traffic.stop, (await runDemoAgents(broker.url, cluster, agentsStart)).stop)
     io.out(`Portolan is running with sample data until you press Ctrl-C. Open ${broker.url}/
 ${large ? largeHints : smallHints}
+The review writes to ${checkout.directory}, which is deleted when the demo ends.
 For a review in a terminal, run: portolan policy review policies -n ${large ? 'orders' : 'marketing'} --broker ${broker.url}
 For the problems in a terminal, run: portolan check --broker ${broker.url}
 For the command-line tour, run: portolan demo --tour
@@ -80,13 +81,4 @@ function limitWasmOptimizer(isLarge: boolean): void {
   // The large sample gains from optimizing the few functions that run for each flow.
   const flags = isLarge ? ['--wasm-tiering-budget=200000000'] : ['--no-wasm-dynamic-tiering', '--no-wasm-tier-up']
   for (const flag of [...flags, '--wasm-lazy-validation']) setFlagsFromString(flag)
-}
-
-/** The repository of the demo's cluster: the policies that the shop has already, and a few earlier decisions. */
-function readSampleFiles(): readonly { readonly path: string; readonly text: string }[] {
-  const read = (sample: 'demo' | 'demo-teams', path: string): { path: string; text: string } => ({
-    path,
-    text: readFileSync(join(sampleDirectory(sample), path), 'utf8'),
-  })
-  return [read('demo', 'policies.yaml'), read('demo-teams', 'ingress-policies.yaml'), read('demo-teams', decisionsFile)]
 }

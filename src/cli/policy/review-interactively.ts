@@ -3,6 +3,7 @@
 import { printLabeledField } from '#base/terminal'
 import { withoutEqual } from '#base/without-equal'
 import { editedSince } from '#policies/reconcile/edited-since'
+import { CompileNeeded } from '#policies/reconcile/refuse-edits'
 import { itemsOf, type Question, usualId } from '#policies/review/questions/question'
 import { questionOfItem, withoutItems } from '#policies/review/questions/split-question'
 import type { ClusterReview } from '#policies/review/review-cluster'
@@ -164,6 +165,10 @@ async function playRound(
     const proof = proveBatch(dialog.decisions, prove)
     if (proof.kind === 'proven') return { dialog, reviews: proof.result }
     const { decision, error } = proof
+    if (error instanceof CompileNeeded) {
+      terminal.io.out('\nYour answers are saved. Once the files are compiled, -i offers to continue with them.\n')
+      throw error
+    }
     terminal.io.out('\n')
     const lines = [...error.message.split('\n'), 'Your other decisions are kept.']
     terminal.io.out(`${printLabeledField(terminalStyle(terminal.io), 'Refused    ', lines).join('\n')}\n`)

@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { undefinedOnError } from '#base/failure'
-import type { Upload } from '#broker/review/uploaded-inbox'
+import type { RecordedFor } from '#broker/review/record-inbox'
 import { isReviewFile } from '#policies/store/decisions'
 import type { ClosingScope } from '#query/inbox/prove-session'
 import { type AnswerStore, openAnswerStore } from '#sources/policies/saved-answers'
@@ -16,12 +16,12 @@ export function prepareBrowserReview(directory: string, scope: ReviewScope): Bro
   const start = scope.namespace === undefined ? (scope.start ?? []) : [scope.namespace]
   return {
     answers: openAnswerStore(directory, scope),
-    defaultUpload: { directory, files: readPlainFiles(directory), start },
+    recordedFor: { directory, files: readPlainFiles(directory), start },
   }
 }
 
 /** A broker renders no chart and no kustomization. For those, its review starts from the applied policies. */
-function readPlainFiles(directory: string): Upload['files'] {
+function readPlainFiles(directory: string): RecordedFor['files'] {
   const paths = listFiles(directory, '')
   const needsRendering = paths.some((path) => /(?:^|\/)(?:Chart\.yaml|[kK]ustomization(?:\.ya?ml)?)$/.test(path))
   const read = paths.filter((path) => /\.(?:ya?ml|json)$/i.test(path) || isReviewFile(path.split('/').at(-1) ?? ''))

@@ -30,7 +30,7 @@ export type LocalBroker = {
 }
 
 /** The review in the browser: the files that it starts with, and where its answers go. */
-export type BrowserReview = Pick<BrokerOptions, 'defaultUpload' | 'answers'>
+export type BrowserReview = Pick<BrokerOptions, 'recordedFor' | 'answers'>
 
 export async function startLocalBroker(
   io: Io,

@@ -131,7 +131,7 @@ function namedFolderOf(
 
 /**
  * Lists the objects of a plain directory by subdirectory and namespace.
- * Nothing renders an uploaded directory, so its kustomization counts only as a list of files.
+ * Nothing renders a directory in memory, so its kustomization counts only as a list of files.
  */
 function contentsOf(files: PolicyFiles, root: string, given: PlainDirectory): DirectoryContents {
   const kustomizations = [...files.keys()].filter(isKustomization)

@@ -51,10 +51,13 @@ function listed(
   stated: StatedPattern,
   items: readonly Item<PatternSituation>[],
 ): readonly ListedItem<PatternSituation>[] {
-  const candidates = [...namespacesOfPattern(assessment, stated.pattern), ...assessment.workspace.keys()]
-  const namespace = candidates.find((name) => assessment.judged.has(name)) ?? candidates[0]
-  if (namespace === undefined) return []
-  return items.map((item) => ({ ...item, namespace }))
+  const ofPattern = [...namespacesOfPattern(assessment, stated.pattern), ...assessment.workspace.keys()]
+  // A wide guarantee has every namespace, and its violation only those of the example.
+  return items.flatMap((item) => {
+    const namespace =
+      [...(item.namespaces ?? []), ...ofPattern].find((name) => assessment.judged.has(name)) ?? ofPattern[0]
+    return namespace === undefined ? [] : { ...item, namespace }
+  })
 }
 
 function itemsOfGuarantee(

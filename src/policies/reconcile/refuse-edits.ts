@@ -36,8 +36,11 @@ export type NamedAccess = {
 
 /** Its message ends with `portolan policy compile`, to which a front end can add the directory. */
 export class CompileNeeded extends QueryError {
+  readonly problems: readonly string[]
+
   constructor(problems: readonly string[]) {
     super('usage.bad-argument', [...problems, 'Then run: portolan policy compile'].join('\n'))
+    this.problems = problems
   }
 }
 

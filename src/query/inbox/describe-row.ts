@@ -34,6 +34,7 @@ export type InboxAnswer = Pick<CardAnswer, 'letter' | 'text' | 'lines' | 'risks'
   readonly label: string
   /** Set for an answer with the verb `allow` after which calls can fail. */
   readonly letsCallsFail: boolean
+  readonly opensInternet: boolean
   readonly decisions: readonly { readonly verb: AnswerVerb; readonly id: string; readonly saw: SeenQuestion }[]
 }
 
@@ -93,6 +94,7 @@ export function describeAnswer(answer: CardAnswer, digests: Digests): InboxAnswe
     letter,
     label: labelOf(answer),
     letsCallsFail: letsCallsFail(answer),
+    opensInternet: answer.picks.some(({ choice }) => choice.effect.kind === 'allow-internet'),
     text,
     lines,
     risks,

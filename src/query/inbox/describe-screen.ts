@@ -17,11 +17,12 @@ import { lacksDefaultDeny, layOutTrialWarning, wordGuarantees } from '#policies/
 import { verdicts, wordFinding } from '#policies/words/summary-words'
 import { layOutTrials } from '#policies/words/trial-words'
 import { listWorkloadChoices, type WorkloadChoice } from './access/find-workload'
+import { withoutAnswered } from './applied-answers'
 import { type InboxCard, listCards } from './list-cards'
 import { type InboxQuestion, listQuestions } from './list-questions'
 import { listStages, type NamespaceRow } from './list-stages'
 import { listTeams, type WaitingTeam } from './list-teams'
-import { onlyDirectionOf, type Proven, printScope } from './prove-session'
+import { onlyDirectionOf, type Proven, printScope, type SessionDecision } from './prove-session'
 import { type Replay, replayBlocked } from './replay-blocked'
 import { withPageHints } from './with-page-hints'
 
@@ -71,13 +72,16 @@ export type ScreenSetting = {
   /** Absent without files. */
   readonly plan: ApplyPlan | undefined
   readonly changedFiles: number
+  /** The answers that the review does not include, because it has no files. */
+  readonly unproven: readonly SessionDecision[]
   /** The problems of the input. */
   readonly findings: readonly Finding[]
 }
 
 export function describeScreen(proven: Proven, review: Review, setting: ScreenSetting): ReviewScreen {
   const { status, exposure, hasFiles, isCluster, summary, reports } = review
-  const { plan, findings, changedFiles } = setting
+  const { plan, findings, changedFiles, unproven } = setting
+  const unanswered = unproven.length === 0 ? review : withoutAnswered(review, unproven)
   const { assessment } = proven.review.outcome
   const command = setting.command + printScope(proven.scope)
   const trials = new Map(reports.flatMap((report) => report.trials).map((trial) => [trial.id, trial]))
@@ -94,9 +98,9 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
     direction: onlyDirectionOf(proven.review) ?? null,
     namespaces: listStages(proven.review).toSorted((a, b) => compareText(a.name, b.name)),
     questions: listQuestions(proven.review, review, setting.listsUsual),
-    cards: listCards(proven.review, review, { listsUsual: setting.listsUsual, command }),
-    waiting: listTeams(proven.review, review, setting.command),
-    waitingCount: review.waiting.length,
+    cards: listCards(proven.review, unanswered, { listsUsual: setting.listsUsual, command }),
+    waiting: listTeams(proven.review, unanswered, setting.command),
+    waitingCount: unanswered.waiting.length,
     isExposureOpen: hasFiles && items.some(({ kind }) => kind === 'denied'),
     summary: layOutSummaryFields(review, { isWide: true, namesFlags: false, command }),
     warnings: [

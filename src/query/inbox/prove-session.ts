@@ -6,6 +6,7 @@ import { messageWithoutFlags } from '#diagnosis/context/query-error'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Pattern } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
+import { CompileNeeded } from '#policies/reconcile/refuse-edits'
 import type { Choices } from '#policies/review/decide/choose-items'
 import { WiderPatternError } from '#policies/review/pattern-lines'
 import { usualId } from '#policies/review/questions/question'
@@ -46,6 +47,8 @@ export type Refusal = {
   readonly message: string
   /** For a refused removal: the stated pattern that the user can remove instead. */
   readonly wider?: Pattern
+  /** Set if the policies do not follow their lines. The decision can be right, so it waits for `policy compile`. */
+  readonly uncompiled?: readonly string[] | undefined
 }
 
 /** `review` has the edits of all rounds. */
@@ -54,6 +57,8 @@ export type Proven = {
   readonly reviews: Reviews
   readonly scope: ClosingScope
   readonly givenLines: GivenLines
+  /** Set if the policies did not follow their lines before any answer. */
+  readonly uncompiled: Refusal['uncompiled']
 }
 
 /** Each has the compiled policies of the whole cluster. Three are enough for one undo. */
@@ -78,7 +83,8 @@ export function createProver(decide: Decide, given: ClosingScope): (session: Ses
     const decisions = rounds.at(-1)
     if (decisions === undefined) {
       const reviews = decide(scope)
-      return { review: reviews[0], reviews, scope, givenLines: givenLinesOf(reviews[0]) }
+      const [review] = reviews
+      return { review, reviews, scope, givenLines: givenLinesOf(review), uncompiled: findUncompiled(review) }
     }
     const earlier = stateOf(scope, rounds.slice(0, -1))
     return 'message' in earlier ? earlier : proveRound(decide, earlier, decisions, rounds.length - 1)
@@ -123,11 +129,16 @@ function proveRound(
   decisions: readonly SessionDecision[],
   round: number,
 ): Proven | Refusal {
-  const { scope, givenLines } = earlier
+  const { scope, givenLines, uncompiled } = earlier
   const digests = digestsOf(earlier.review)
   const outdated = decisions.findIndex(({ saw }) => saw && (digests.get(saw.id) ?? saw.digest) !== saw.digest)
   if (outdated >= 0)
-    return { round, index: outdated, message: 'its connections have changed since you decided, so read it again' }
+    return {
+      round,
+      index: outdated,
+      message: 'its connections have changed since you decided, so read it again',
+      uncompiled,
+    }
   const prove = (some: readonly SessionDecision[]): Reviews => decide({ ...choicesOf(some), ...scope }, earlier.reviews)
   const proof = proveBatch(decisions, guardUnseenLines(givenLines, earlier.review, prove))
   if (proof.kind === 'refused') {
@@ -136,16 +147,28 @@ function proveRound(
       round,
       index: decisions.indexOf(decision),
       message: messageWithoutFlags(error),
+      uncompiled: error instanceof CompileNeeded ? error.problems : uncompiled,
       ...(error instanceof WiderPatternError && { wider: error.wider }),
     }
   }
-  const [review] = proof.result
+  // A repair writes no default deny. The other questions exist only while the review assumes one.
+  const isStillOpen = proof.result[0].outcome.isRepair && earlier.review.outcome.assumed.size > 0
+  const [review] = isStillOpen ? decide(scope, proof.result) : proof.result
   return {
     review: { ...review, given: earlier.review.given, ...editedSince(earlier.review.given, review.workspace) },
     reviews: proof.result,
     scope,
     givenLines,
+    uncompiled,
   }
+}
+
+/** Says how the policies differ from their lines, if they do. A hand edit can cause any refusal, as by ending a question. */
+function findUncompiled({ outcome }: ClusterReview): Refusal['uncompiled'] {
+  const problems = outcome.items
+    .flatMap(({ situation }) => (situation.kind === 'files-conflict' ? situation.conflicts : []))
+    .flatMap((one) => (one.kind === 'rules-differ' ? `the policies of ${one.namespace} do not follow its lines` : []))
+  return problems.length === 0 ? undefined : problems
 }
 
 /** What each question covers, by its id. A decision holds only while that stays the same. */

@@ -126,13 +126,13 @@ export function toggleRow(
   return (session) => items.flatMap((id) => chosen.get(id) ?? []).reduce(withoutDecision, session)
 }
 
-/** Returns the session with the saved decisions. The last round stays open, so that the next answers join it. */
+/** Returns the session with the saved decisions, all of which the next screen includes. */
 export function withResumed(
   session: ReviewSession,
   decisions: readonly MadeDecision[],
   unfit: readonly ListedAnswer[],
 ): ReviewSession {
-  return { ...session, decisions, unfit, checkedRounds: decisions.at(-1)?.round ?? 0 }
+  return withAllChecked({ ...session, decisions, unfit, checkedRounds: 0 })
 }
 
 function isAboutSame(a: WordedDecision, b: WordedDecision): boolean {

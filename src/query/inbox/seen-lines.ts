@@ -28,10 +28,7 @@ const groupCount = 128
 export function givenLinesOf(withoutAnswers: ClusterReview): GivenLines {
   const lines = decidedLinesOf(withoutAnswers)
   const groupDigests = new Map(
-    [...groupBy(lines, groupOf)].map(([group, same]) => [
-      group,
-      digestOf(same.map((line) => `${keyOfLine(line)} ${line.reason ?? ''}`)).slice(0, 6),
-    ]),
+    [...groupBy(lines, groupOf)].map(([group, same]) => [group, digestOf(same.map(textOfDecision)).slice(0, 6)]),
   )
   return { lines, groupDigests, digest: ['lines', ...[...groupDigests.values()].sort()].join(' ') }
 }
@@ -41,7 +38,7 @@ function groupOf(line: AccessLine): number {
 }
 
 /**
- * Returns `decide`, which now also throws a `QueryError` if an answer deletes a line, or opens a part of a denial,
+ * Returns `decide`, which now also throws a `QueryError` if an answer deletes or replaces a line, or opens a part of a denial,
  * that the files have gained or changed since. `earlier` has the previous rounds.
  */
 export function guardUnseenLines<Decision extends DatedAnswer, Reviews extends readonly [ClusterReview, ...unknown[]]>(
@@ -74,30 +71,38 @@ function rejectOverridden(unseen: readonly AccessLine[], before: ClusterReview, 
     )
 }
 
-/** Returns those of the `given` lines that `after` has lost, and the denials of which it opens a part. */
+/** Returns those of the `given` lines that `after` has lost or changed, and the denials of which it opens a part. */
 export function findOverridden(
   given: readonly AccessLine[],
   before: ClusterReview,
   after: ClusterReview,
 ): readonly AccessLine[] {
-  const [old, next] = [before, after].map((review) => new Set(decidedLinesOf(review).map(keyOfLine)))
+  const [old, next] = [before, after].map((review) => new Set(decidedLinesOf(review).map(textOfDecision)))
+  const known = new Set(decidedLinesOf(before).map(keyOfLine))
   const opened = decidedLinesOf(after)
-    .filter((line) => line.verb === 'allow' && !old?.has(keyOfLine(line)))
+    .filter((line) => line.verb === 'allow' && !known.has(keyOfLine(line)))
     .flatMap(accessIn)
   const isOpened = (denial: AccessLine): boolean =>
     accessIn(denial).some((denied) => opened.some((access) => mayOverlap(denied, access)))
   return given.filter(
-    (line) => old?.has(keyOfLine(line)) && (!next?.has(keyOfLine(line)) || (line.verb === 'deny' && isOpened(line))),
+    (line) =>
+      old?.has(textOfDecision(line)) && (!next?.has(textOfDecision(line)) || (line.verb === 'deny' && isOpened(line))),
   )
 }
 
-/** A wait is a question, whose own digest shows a change. The platform's lines are nobody's decision. */
+/** The platform's lines are nobody's decision. */
 export function decidedLinesOf({ outcome }: ClusterReview): readonly AccessLine[] {
-  return outcome.assessment.decisions.access.lines.filter(({ verb, by }) => verb !== 'wait' && by !== 'platform')
+  return outcome.assessment.decisions.access.lines.filter(({ by }) => by !== 'platform')
 }
 
 function keyOfLine({ verb, id }: AccessLine): string {
   return `${verb} ${id}`
+}
+
+/** A wait also says who was asked, and when. */
+function textOfDecision(line: AccessLine): string {
+  const { verb, reason = '', owner, date } = line
+  return `${keyOfLine(line)} ${reason}${verb === 'wait' ? ` ${owner} ${date}` : ''}`
 }
 
 export function quoteLines(lines: readonly AccessLine[]): string {

@@ -1,4 +1,4 @@
-/** The review of policy files that are all in memory, as the web UI uploads them and the library takes them. */
+/** The review of policy files that are all in memory, as the library takes them. */
 
 import type { Finding } from '#base/finding'
 import type { Context } from '#diagnosis/context/context'

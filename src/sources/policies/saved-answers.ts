@@ -43,9 +43,12 @@ type AnswerFile = {
 
 type ScopeFlags = ClosingScope & { readonly namespace?: string | undefined }
 
-export function openAnswerStore(directory: string, flags: ScopeFlags): AnswerStore {
+export function openAnswerStore(
+  directory: string,
+  flags: ScopeFlags,
+  state = process.env.XDG_STATE_HOME || join(homedir(), '.local', 'state'),
+): AnswerStore {
   const reviewed = realPathOf(resolve(directory))
-  const state = process.env.XDG_STATE_HOME || join(homedir(), '.local', 'state')
   const path = join(state, 'portolan', 'answers', `${sha256Hex(reviewed, 16).toLowerCase()}.json`)
   const scopeWith: AnswerStore['scopeWith'] = ({ start = flags.start, direction = flags.direction }) =>
     (flags.namespace === undefined ? '-A' : `-n ${flags.namespace}`) +

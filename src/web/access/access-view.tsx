@@ -93,18 +93,19 @@ function AccessPage({ screen, isCurrent, workload }: AccessPageProps): ReactNode
   }
   const undo = (step: UndoStep | undefined): void =>
     step && store.update((one) => withAllChecked(step.reduce(withoutDecision, one)))
-  const change = ({ state, connection, ids, actions, rules }: ShownRow, action: AccessAction): void => {
-    const asked = screen.assumesDefaultDeny || state === 'undecided' || state === 'removed' ? ids : undefined
-    if (connection) setDraft({ ...connection, action, asked, row: { canBlock: actions.includes('block'), rules } })
+  const allowBetween = (client: string, server: string): void => {
+    const ports = proposedPorts(screen.workloadChoices, server)
+    setDraft({ action: 'allow', asked: screen.assumesDefaultDeny ? [] : undefined, client, server, ports })
   }
-  const allow = (): void =>
-    setDraft({
-      action: 'allow',
-      asked: screen.assumesDefaultDeny ? [] : undefined,
-      client: '',
-      server: name,
-      ports: proposedPorts(screen.workloadChoices, name),
-    })
+  const allow = (): void => allowBetween('', name)
+  const change = ({ state, connection, ids, actions, rules }: ShownRow, action: AccessAction): void => {
+    if (connection === null) return
+    const asked = screen.assumesDefaultDeny || state === 'undecided' || state === 'removed' ? ids : undefined
+    // A denial of every port does not say which port the client needs.
+    if (action === 'allow' && /^(\*|1-65535(\/\w+)?)?$/.test(connection.ports))
+      allowBetween(connection.client, connection.server)
+    else setDraft({ ...connection, action, asked, row: { canBlock: actions.includes('block'), rules } })
+  }
   const select = (side: SideName, { peer, through, workload: other }: AccessEdge): void => {
     if (through === null) setSelected({ side, peer, of: workload })
     else update({ workload: other ?? through })
@@ -226,7 +227,7 @@ const maxNeighbors = 8
 
 function WorkloadHeader({ screen, workload: { key, name, team }, hrefOf, allow }: WorkloadHeaderProps): ReactNode {
   const { link } = useUrl()
-  const hasBuilder = useServer().data?.review === 'archive'
+  const hasBuilder = useServer().data?.review === 'broker'
   const [namespace = '', kind, rest] = key.split('/')
   const neighbors = screen.workloadChoices.filter((one) => one.key !== key && one.key.startsWith(`${namespace}/`))
   return (

@@ -60,8 +60,7 @@ export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialog
   const parsed = parseFields(fields)
   const lacksPorts = row === undefined && fields.ports.trim() === ''
   const connection = parsed.kind === 'connection' && !lacksPorts ? parsed.connection : undefined
-  // A denial of every port has none, and an allowed line must say so.
-  const change = connection && { ...connection, action, ports: connection.ports || (action === 'allow' ? '*' : '') }
+  const change = connection && { ...connection, action }
   const decisionsWith = (why: string): readonly WordedDecision[] =>
     change === undefined
       ? []
@@ -86,7 +85,8 @@ export function ChangeDialog({ draft, workloads, decide, onClose }: ChangeDialog
       setMistake(parsed.kind === 'mistake' ? parsed.message : 'Type the port of the server, or * for every port.')
       return
     }
-    decide(decisionsWith(reason.trim()))
+    const outcome = preview.data?.stillWorks && { text: `${actionWords[action].done} in the lines, but it still works` }
+    decide(decisionsWith(reason.trim()).map((decision) => ({ ...decision, ...outcome })))
     onClose()
   }
   return (

@@ -21,7 +21,7 @@ type ChangeListProps = {
 const maxSteps = 10
 
 export function ChangeList({ screen, isCurrent, steps, undo }: ChangeListProps): ReactNode {
-  const isCheckout = useServer().data?.review === 'checkout'
+  const canWrite = useServer().data?.writesTo !== undefined
   const heading = useRef<HTMLHeadingElement>(null)
   const count = useRef(steps.length)
   useEffect(() => {
@@ -40,7 +40,7 @@ export function ChangeList({ screen, isCurrent, steps, undo }: ChangeListProps):
       ) : (
         <>
           <Link className="button primary" href="/review?item=summary">
-            {isCheckout ? 'Review and write files' : 'Review and download files'}
+            {canWrite ? 'Review and write files' : 'Review the changes'}
           </Link>
           <p className="row wrap muted" role="status">
             {isCurrent ? (

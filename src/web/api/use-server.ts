@@ -23,7 +23,7 @@ export function useIsCheckout(): boolean {
 
 /** Whether the server explains flows and evaluates policies for this user. `--web` cannot, and a token for some namespaces may not. */
 export function useMayAnalyze(): boolean {
-  return useServer().data?.review === 'archive'
+  return useServer().data?.review === 'broker'
 }
 
 export function useTargets(): UseQueryResult<TargetList> {

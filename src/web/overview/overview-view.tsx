@@ -85,7 +85,7 @@ function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isC
       </div>
       <StageTable screen={screen} open={open} after={after} afterLabel={afterLabel} />
       <footer className="row wrap">
-        {review === 'archive' && (
+        {review === 'broker' && (
           <Link className="link" href="/policy">
             Applied policies and trials
           </Link>

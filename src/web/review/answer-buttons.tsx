@@ -7,15 +7,17 @@ import type { InboxCard } from '#query/inbox/list-cards'
 import { isChosen, type UncheckedDecisions } from '#query/inbox/review-session'
 import { ownRisksOf } from './row-risks'
 
-/** Without `choose`, the review takes no decision. */
+/** Without `choose`, the buttons are disabled. */
 type Choosing = { readonly chosen: UncheckedDecisions; readonly choose: ((answer: InboxAnswer) => void) | undefined }
 
 const keyOf = ({ letter, decisions }: InboxAnswer): string => letter ?? `${decisions[0]?.verb} ${decisions[0]?.id}`
 
-/** Sorts the answers, so that the verbs have the same order on every card. */
+/** Sorts the answers, so that the verbs have the same order on every card. The internet is the last way to allow. */
 function inFixedOrder(answers: readonly InboxAnswer[]): readonly InboxAnswer[] {
-  const order: readonly InboxAnswer['letter'][] = ['a', null, 'b', 'o', 't']
-  return answers.toSorted((a, b) => order.indexOf(a.letter) - order.indexOf(b.letter))
+  const order = ['a', null, 'internet', 'b', 'o', 't']
+  const rankOf = ({ letter, opensInternet }: InboxAnswer): number =>
+    order.indexOf(opensInternet && (letter === 'a' || letter === null) ? 'internet' : letter)
+  return answers.toSorted((a, b) => rankOf(a) - rankOf(b))
 }
 
 export function CardAnswers({ answers, chosen, choose }: Choosing & Pick<InboxRow, 'answers'>): ReactNode {

@@ -1,5 +1,6 @@
 /** The changed lines of the access files, and the diff of each other file that the decisions change. */
 import { type ReactNode, useMemo, useState } from 'react'
+import { groupBy } from '#base/group-by'
 import { accessFile } from '#policies/access/access-line'
 import type { ConnectionChange } from '#query/inbox/access/access-change'
 import type { ReviewFilesRecord } from '#wire/cluster-review-record'
@@ -37,12 +38,14 @@ export function AccessLineChanges({ changes, own }: AccessLinesProps): ReactNode
       <Folded items={lines} limit={maxLines}>
         {(shown, more) => (
           <div className="file-changes access-lines">
-            {shown.map(({ path, isAdded, text, at }, position) => (
-              <div key={`${path} ${at}`}>
-                {shown[position - 1]?.path !== path && <h3 className="mono">{path}</h3>}
-                <div className={`mono ${isAdded ? 'good' : 'bad'}`}>
-                  {isAdded ? '+' : '-'} {text}
-                </div>
+            {[...groupBy(shown, ({ path }) => path)].map(([path, ofFile]) => (
+              <div key={path}>
+                <h3 className="mono">{path}</h3>
+                {ofFile.map(({ isAdded, text, at }) => (
+                  <div key={at} className={`mono ${isAdded ? 'good' : 'bad'}`}>
+                    {isAdded ? '+' : '-'} {text}
+                  </div>
+                ))}
               </div>
             ))}
             {more}

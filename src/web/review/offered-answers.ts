@@ -16,6 +16,7 @@ export function answersOfSelection(rows: readonly InboxRow[]): readonly InboxAns
       letter,
       label: otherLabel === undefined && letter !== 't' ? label : labels[letter],
       letsCallsFail: letter === 'a' && answers.every(({ letsCallsFail }) => letsCallsFail),
+      opensInternet: answers.some(({ opensInternet }) => opensInternet),
       text: `Only for ${pluralize(rows.length, 'selected row')}.`,
       lines: [],
       risks: [...new Set(answers.flatMap(({ risks }) => risks))],

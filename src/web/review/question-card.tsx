@@ -32,7 +32,7 @@ type QuestionCardProps = {
 }
 
 export function QuestionCard({ card, screen, moveOn, editPattern }: QuestionCardProps): ReactNode {
-  const canDecide = screen.hasFiles
+  const { hasFiles } = screen
   const { id, title, owners, facts, rows, moreRows, calendar, client } = card
   const [session, store] = useSession()
   const chosen = chosenOf(session)
@@ -78,7 +78,7 @@ export function QuestionCard({ card, screen, moveOn, editPattern }: QuestionCard
     [at + 1, answer.letter ?? [], answer.isProposed ? 't' : []].flat().map((key) => [key, () => choose(answer)]),
   )
   useKeys({
-    ...(canDecide && Object.fromEntries(keys)),
+    ...Object.fromEntries(keys),
     s: leave,
     r: () => reasonField.current?.focus(),
     Escape: clearSelection,
@@ -100,7 +100,7 @@ export function QuestionCard({ card, screen, moveOn, editPattern }: QuestionCard
         <FactList
           facts={facts}
           strip={<DayStrip calendar={calendar} days={card.days} releases={releases} />}
-          editPattern={canDecide ? editPattern : undefined}
+          editPattern={hasFiles ? editPattern : undefined}
         />
       )}
       <OtherCalls card={card} />
@@ -112,7 +112,7 @@ export function QuestionCard({ card, screen, moveOn, editPattern }: QuestionCard
           setSearch={setSearch}
           selected={selected}
           select={select}
-          choose={canDecide ? chooseRow : undefined}
+          choose={chooseRow}
         />
       )}
       {moreRows > 0 && (
@@ -127,15 +127,15 @@ export function QuestionCard({ card, screen, moveOn, editPattern }: QuestionCard
         {changed.size > 0 && selected.length === 0 && answers.length > 0 && (
           <b role="status">The rows that you changed keep their answers. These buttons answer the other rows.</b>
         )}
-        {card.violation && canDecide && <ViolationButtons screen={screen} violation={card.violation} />}
-        {card.exceptions.length > 0 && canDecide && <ExceptionButtons screen={screen} exceptions={card.exceptions} />}
+        {card.violation && hasFiles && <ViolationButtons screen={screen} violation={card.violation} />}
+        {card.exceptions.length > 0 && hasFiles && <ExceptionButtons screen={screen} exceptions={card.exceptions} />}
         <CardAnswers
           answers={answers.map((answer) => withRisksOnRows(card, answer, selected.length > 0 ? selected : rows))}
           chosen={chosen}
-          choose={canDecide ? choose : undefined}
+          choose={choose}
         />
         <div className="row wrap">
-          {card.answers.length > 0 && canDecide && (
+          {card.answers.length > 0 && (
             <input
               ref={reasonField}
               className="spacer"
@@ -189,7 +189,7 @@ function OtherCalls({ card }: Pick<QuestionCardProps, 'card'>): ReactNode {
 
 function Evidence({ card: { connections, client } }: Pick<QuestionCardProps, 'card'>): ReactNode {
   const { link } = useUrl()
-  const hasFlowsView = useServer().data?.review === 'archive'
+  const hasFlowsView = useServer().data?.review === 'broker'
   return (
     <>
       {hasFlowsView && connections.length > 0 && (

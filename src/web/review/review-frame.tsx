@@ -4,13 +4,13 @@ import type { ReactNode } from 'react'
 import { Link, useLocation } from 'wouter'
 import { pluralize } from '#base/text'
 import type { Connection } from '#query/inbox/access/access-change'
-import { pendingOf, stepsOf, withAllChecked, withoutDecisions, withoutRefusal } from '#query/inbox/review-session'
+import { pendingOf, stepsOf, withAllChecked, withOwnRound, withoutRefusal } from '#query/inbox/review-session'
 import { useServer } from '../api/use-server'
-import { ConfirmButton } from '../parts/confirm-button'
+import { CommandLine } from '../parts/command-line'
 import { printTime, timeZone } from '../parts/format'
 import { ErrorState, Loading, Notice } from '../parts/states'
 import { useUrl } from '../shell/use-url'
-import { FileLoader } from './file-loader'
+import { PausedReview } from './paused-review'
 import { ContradictionQuestion, ResumeOffer, SavingNotice } from './saved-answers'
 import { useSession } from './session-store'
 import { type Screen, useRefresh, useScreen } from './use-review'
@@ -44,28 +44,7 @@ export function ReviewFrame({
         {children(data, !isPlaceholderData)}
       </>
     )
-  if (!error) return <Loading>Reviewing the recorded traffic…</Loading>
-  const hasState = session.decisions.length > 0 || session.start !== undefined || session.direction !== undefined
-  const startOver = (): void =>
-    store.update((current) => ({
-      ...withoutDecisions(current, session.decisions),
-      start: undefined,
-      direction: undefined,
-    }))
-  return (
-    <>
-      <ErrorState error={error} retry={refetch} />
-      {hasState && (
-        <div className="row start-over">
-          <ConfirmButton
-            label="Discard the scope and all decisions"
-            question={`Discard the scope and ${pluralize(session.decisions.length, 'decision')}?`}
-            onConfirm={startOver}
-          />
-        </div>
-      )}
-    </>
-  )
+  return error ? <PausedReview error={error} retry={refetch} /> : <Loading>Reviewing the recorded traffic…</Loading>
 }
 
 export function PendingNotice(): ReactNode {
@@ -103,6 +82,13 @@ export function RefusalNotices(): ReactNode {
       Your decision about <b>{refusal.decision.title}</b> was refused, and your other decisions are kept:{' '}
       <span className="refusal-message">{refusal.message}</span>
       <div className="row wrap">
+        <button
+          type="button"
+          className="link"
+          onClick={() => store.update((one) => withOwnRound(one, [refusal.decision]))}
+        >
+          Give the same answer again
+        </button>
         {refusal.decision.change && <DecideAgainLink connection={refusal.decision.change} />}
         <button type="button" className="link" onClick={() => store.update((one) => withoutRefusal(one, refusal))}>
           Dismiss
@@ -130,11 +116,10 @@ export function FilesNotice(): ReactNode {
   return (
     <section className="box padded stack tight" aria-label="Files">
       <p>
-        <b>This is the review of the applied policies.</b> To answer a question, load the directory that has your
-        policies and your earlier decisions. With no files, the review writes policies that would replace the applied
-        ones.
+        <b>This is the review of the applied policies.</b> Its summary has the command that makes your decisions in a
+        checkout. To change any other connection, and to write the files from this page, run this there:
       </p>
-      <FileLoader />
+      <CommandLine command="portolan policy review policies --web --broker" />
     </section>
   )
 }

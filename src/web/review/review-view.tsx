@@ -141,7 +141,7 @@ function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurr
         />
         <div className="inbox-main stack">
           <RefusalNotices />
-          {!screen.hasFiles && <FilesNotice />}
+          {!screen.hasFiles && !isDone && <FilesNotice />}
           {!isCurrent || (isDone && pending.length > 0) ? (
             <Loading>{decided === 0 ? 'Reviewing the files…' : `Checking ${pluralize(decided, 'answer')}…`}</Loading>
           ) : current === undefined ? (

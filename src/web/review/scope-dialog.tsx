@@ -1,13 +1,11 @@
-/** What the review closes, and on a broker, which files it starts from. */
+/** What the review closes. */
 import { type ReactNode, useState } from 'react'
 import { pluralize } from '#base/text'
 import { withoutDecisions } from '#query/inbox/review-session'
-import { useServer } from '../api/use-server'
 import { ConfirmButton } from '../parts/confirm-button'
 import { Checkbox, SegmentedControl } from '../parts/controls'
 import { Dialog } from '../parts/dialog'
 import { Notice } from '../parts/states'
-import { FileLoader } from './file-loader'
 import { useSession } from './session-store'
 import type { Screen } from './use-review'
 
@@ -15,7 +13,6 @@ type ScopeDialogProps = { readonly screen: Screen; readonly onClose: () => void 
 
 export function ScopeDialog({ screen, onClose }: ScopeDialogProps): ReactNode {
   const [session, store] = useSession()
-  const isOnBroker = useServer().data?.review === 'archive'
   const [start, setStart] = useState(screen.start)
   const [direction, setDirection] = useState(screen.direction ?? ('both' as const))
   const toggle = (name: string) => (isOn: boolean) =>
@@ -64,15 +61,6 @@ export function ScopeDialog({ screen, onClose }: ScopeDialogProps): ReactNode {
         <Notice>
           Another direction has other items, so this discards your {pluralize(session.decisions.length, 'decision')}.
         </Notice>
-      )}
-      {isOnBroker && (
-        <div className="stack tight">
-          <FileLoader onLoad={onClose} />
-          <small>
-            Other files discard your decisions. The server reads the files, but stores nothing and never changes the
-            cluster.
-          </small>
-        </div>
       )}
       <div className="row">
         <ConfirmButton

@@ -1,11 +1,10 @@
 /** Shares the session of the review between the views. The server keeps it if it can, and otherwise this tab does. */
 import { useSyncExternalStore } from 'react'
 import { undefinedOnError } from '#base/failure'
-import { emptySession, type ReviewSession, type SessionChange, withoutDecisions } from '#query/inbox/review-session'
+import { emptySession, type ReviewSession, type SessionChange } from '#query/inbox/review-session'
 import type { ServerRecord } from '#wire/map-record'
 import { basePath, postUntyped } from '../api/client'
 import { useServer } from '../api/use-server'
-import type { LoadedFiles } from './load-files'
 import { openSessionClient, type SessionClient } from './session-client'
 
 export type TabSession = ReviewSession & {
@@ -31,9 +30,6 @@ export type SessionStore = Pick<SessionClient, 'sync' | 'call'> & {
   readonly seeLines: (digest: string) => void
   /** Makes this tab request its screens again, after an attempt to read the record. */
   readonly refresh: (readProblem: string | undefined) => void
-  /** Undefined until the user loads files. */
-  readonly files: () => LoadedFiles | undefined
-  readonly setFiles: (files: LoadedFiles | undefined) => void
   readonly subscribe: (listener: () => void) => () => void
 }
 
@@ -46,11 +42,9 @@ export function useSession(): readonly [TabSession, SessionStore] {
 }
 
 const sessionKey = `portolan-cluster-review:${basePath}`
-const filesKey = `${sessionKey}:files`
 
 function openStore(server: ServerRecord | undefined): SessionStore {
   const listeners = new Set<() => void>()
-  let files = read<LoadedFiles>(filesKey)
   let linesDigest: string | undefined
   let readProblem: string | undefined
   let refreshes = 0
@@ -62,8 +56,7 @@ function openStore(server: ServerRecord | undefined): SessionStore {
     session = next
     for (const listener of listeners) listener()
   }
-  const isOnServer = server?.review === 'checkout' || server?.keepsAnswers === true
-  const source = isOnServer ? followServer(server, notify) : keepInTab(notify)
+  const source = server?.keepsAnswers ? followServer(server, notify) : keepInTab(notify)
   const describe = (): TabSession => {
     const { kept, problem, hasDropped } = source.state()
     const filesGeneration = kept?.generation ?? 0
@@ -97,14 +90,6 @@ function openStore(server: ServerRecord | undefined): SessionStore {
       readProblem = problem
       refreshes++
       notify()
-    },
-    files: () => files,
-    setFiles(loaded) {
-      const { decisions } = describe()
-      files = loaded
-      save(filesKey, files)
-      refreshes++
-      update((current) => withoutDecisions(current, decisions))
     },
     subscribe(listener) {
       listeners.add(listener)
@@ -141,9 +126,9 @@ async function adoptOldAnswers(session: SessionClient, directory: string): Promi
   }
 }
 
-/** The chart's broker stores nothing, so its decisions end with the tab, as its token and its loaded files do. */
+/** The chart's broker stores nothing, so its decisions end with the tab, as its token does. */
 function keepInTab(onChange: () => void): SessionClient {
-  let session: ReviewSession = { ...emptySession, ...read<ReviewSession>(sessionKey) }
+  let session: ReviewSession = { ...emptySession, ...readSession() }
   return {
     state: () => ({
       kept: { session, revision: '', hasOffer: false, generation: 0 },
@@ -153,7 +138,7 @@ function keepInTab(onChange: () => void): SessionClient {
     }),
     async change(change) {
       session = change(session)
-      save(sessionKey, session)
+      saveSession(session)
       onChange()
     },
     sync: () => Promise.resolve(),
@@ -161,15 +146,15 @@ function keepInTab(onChange: () => void): SessionClient {
   }
 }
 
-function read<Value>(key: string): Value | undefined {
-  return undefinedOnError(() => JSON.parse(sessionStorage.getItem(key) ?? 'null')) ?? undefined
+function readSession(): ReviewSession | undefined {
+  return undefinedOnError(() => JSON.parse(sessionStorage.getItem(sessionKey) ?? 'null')) ?? undefined
 }
 
-function save(key: string, value: unknown): void {
-  sessionStorage.removeItem(key)
+function saveSession(session: ReviewSession): void {
+  sessionStorage.removeItem(sessionKey)
   try {
-    if (value !== undefined) sessionStorage.setItem(key, JSON.stringify(value))
+    sessionStorage.setItem(sessionKey, JSON.stringify(session))
   } catch {
-    // The storage is full, so the value lasts only until the next reload.
+    // The storage is full, so the session lasts only until the next reload.
   }
 }

@@ -1,13 +1,12 @@
 /** The last screen of a review: what the files gain and cost, their diff, and how they get into the cluster. */
-import { Download, GitPullRequest, Save } from 'lucide-react'
+import { GitPullRequest, Save } from 'lucide-react'
 import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react'
 import { Link } from 'wouter'
-import { shellCommand } from '#base/shell-command'
 import { pluralize } from '#base/text'
+import { isReviewFile } from '#policies/store/decisions'
 import type { ReviewFilesRecord } from '#wire/cluster-review-record'
 import { useServer } from '../api/use-server'
 import { CommandLine } from '../parts/command-line'
-import { download } from '../parts/download'
 import { Folded } from '../parts/folded'
 import { Notice } from '../parts/states'
 import { BlockList, Lines } from './block-list'
@@ -30,8 +29,9 @@ export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
   const { status, verdict, headline, exposure, hasFiles, isExposureOpen, replay, summary, warnings, apply } = screen
   const open = screen.cards.filter(({ isOptional }) => !isOptional)
   const [{ written, decisions }] = useSession()
-  const files = useFiles(hasFiles)
-  const changes = files.data && <Changes changes={files.data.changes} />
+  const canWrite = useServer().data?.writesTo !== undefined
+  const files = useFiles(hasFiles || decisions.length > 0)
+  const changes = canWrite && files.data && <Changes changes={files.data.changes} />
   // When a cluster is first closed, every line is new, and the gain says more than the lines do.
   const isEdit =
     decisions.some(({ change }) => change !== undefined) ||
@@ -63,7 +63,8 @@ export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
           </Folded>
         </Part>
       )}
-      {hasFiles && <Actions screen={screen} files={files.data} isLoading={files.isPending} />}
+      {canWrite && <Actions screen={screen} isLoading={files.isPending} />}
+      {!canWrite && decisions.length > 0 && files.data && <InCheckout files={files.data} hasFiles={hasFiles} />}
       {files.error && <Notice tone="bad">{files.error.message}</Notice>}
       {isEdit && changes}
       {screen.waitingCount > 0 && (
@@ -102,7 +103,7 @@ export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
           <Lines lines={written.paths} limit={maxWritten} />
         </Part>
       )}
-      <Commands commands={(written ?? files.data)?.commands ?? []} />
+      {canWrite && <Commands commands={(written ?? files.data)?.commands ?? []} />}
       <RefreshButton readAt={screen.readAt} />
     </article>
   )
@@ -139,60 +140,82 @@ function Changes({ changes }: Pick<ReviewFilesRecord, 'changes'>): ReactNode {
   )
 }
 
-type ActionProps = {
-  readonly screen: Screen
-  readonly files: ReviewFilesRecord | undefined
-  readonly isLoading: boolean
+type InCheckoutProps = { readonly files: ReviewFilesRecord; readonly hasFiles: boolean }
+
+/** The end of a review whose server writes no files. */
+function InCheckout({ files: { changes, commands, lines }, hasFiles }: InCheckoutProps): ReactNode {
+  const isRecording = useServer().data?.keepsAnswers === true
+  const ofLines = useMemo(() => changes.filter(({ path }) => isReviewFile(path.split('/').at(-1) ?? '')), [changes])
+  return (
+    <Part heading="Make these decisions in your checkout">
+      {isRecording ? (
+        <p>Your answers are saved. When the recording ends, the review in its terminal offers to continue with them.</p>
+      ) : (
+        <>
+          <p>
+            This server writes no files, and{' '}
+            {hasFiles ? 'has started from an empty directory' : 'shows the cluster as it is'}. Run{' '}
+            {commands.length === 1 ? 'this command' : 'these commands in their order'} beside your directory{' '}
+            <code>policies</code>. Portolan then checks the decisions against your own files.
+          </p>
+          {commands.map((command) => (
+            <CommandLine key={command} command={command} />
+          ))}
+        </>
+      )}
+      <AccessLineChanges changes={ofLines} own={noChanges} />
+      {lines.length > 0 && (
+        <div className="file-changes access-lines">
+          {lines.map((line) => (
+            <div key={line} className="mono good">
+              + {line}
+            </div>
+          ))}
+        </div>
+      )}
+    </Part>
+  )
 }
 
-function Actions({ screen: { changedFiles, readAt, status, writeProblem }, files, isLoading }: ActionProps): ReactNode {
+const noChanges = [] as const
+
+type ActionProps = { readonly screen: Screen; readonly isLoading: boolean }
+
+function Actions({ screen: { changedFiles, readAt, status, writeProblem }, isLoading }: ActionProps): ReactNode {
   const [{ written }] = useSession()
-  const { review } = useServer().data ?? {}
+  const { isSample, writesTo } = useServer().data ?? {}
   const [showsText, setShowsText] = useState(false)
   const write = useWrite()
   const problem = useWriteError() ?? writeProblem
-  const count = pluralize(changedFiles, 'file')
   const nextStep =
     status === 'ready' ? 'Commit them, and then apply them.' : 'Do not apply them until the review is READY.'
-  const archive = files?.archive
-  const save = (packed: string): void =>
-    download(archiveName, new Blob([Uint8Array.from(atob(packed), (one) => one.charCodeAt(0))]))
   return (
     <>
       <div className="row wrap">
-        {review === 'checkout' ? (
-          <button
-            type="button"
-            className="button primary"
-            disabled={isLoading || changedFiles === 0 || write.isPending}
-            onClick={({ detail }) => detail < 2 && write.mutate()}
-          >
-            <Save /> {write.isPending ? 'Writing…' : 'Write files'}
-          </button>
-        ) : (
-          <button
-            type="button"
-            className="button primary"
-            disabled={!archive || changedFiles === 0}
-            onClick={() => archive && save(archive)}
-          >
-            <Download /> Download files
-          </button>
-        )}
+        <button
+          type="button"
+          className="button primary"
+          disabled={isLoading || changedFiles === 0 || write.isPending}
+          onClick={({ detail }) => detail < 2 && write.mutate()}
+        >
+          <Save /> {write.isPending ? 'Writing…' : 'Write files'}
+        </button>
         <button type="button" className="button" onClick={() => setShowsText(true)}>
           <GitPullRequest /> Pull request text
         </button>
         <span className="muted" role="status">
-          {written !== undefined && changedFiles === 0
-            ? `Wrote ${pluralize(written.paths.length, 'file')}. ${nextStep}`
-            : changedFiles === 0
+          {changedFiles > 0
+            ? `Your decisions change ${pluralize(changedFiles, 'file')}.`
+            : written === undefined
               ? 'No file changes.'
-              : review === 'checkout'
-                ? `Your decisions change ${count}.`
-                : `Your decisions change ${count}. Unpack the archive over your directory with the command below.`}
+              : `Wrote ${pluralize(written.paths.length, 'file')}. ${nextStep}`}
         </span>
       </div>
-      {archive !== undefined && changedFiles > 0 && <CommandLine command={unpackCommand(files?.changes ?? [])} />}
+      {isSample && (
+        <p className="muted">
+          The demo writes to <code>{writesTo}</code>, and deletes that directory when it ends.
+        </p>
+      )}
       {showsText && <PullRequestDialog onClose={() => setShowsText(false)} />}
       {problem !== undefined && (
         <Notice tone="bad">
@@ -201,14 +224,6 @@ function Actions({ screen: { changedFiles, readAt, status, writeProblem }, files
       )}
     </>
   )
-}
-
-const archiveName = 'policies.tar.gz'
-
-/** The archive has only the files that the review reads, so it must not replace the directory. */
-function unpackCommand(changes: ReviewFilesRecord['changes']): string {
-  const deleted = changes.flatMap(({ path, after }) => (after === null ? shellCommand`${path}` : []))
-  return `tar -xzf ${archiveName}${deleted.length === 0 ? '' : ` && rm -- ${deleted.join(' ')}`}`
 }
 
 function Commands({ commands }: { readonly commands: readonly string[] }): ReactNode {

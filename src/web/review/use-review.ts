@@ -13,6 +13,7 @@ import { type ConnectionChange, patternOfConnection } from '#query/inbox/access/
 import type { ChangePreview } from '#query/inbox/access/preview-change'
 import type { AccessQuestion, OpenAccess } from '#query/inbox/describe-access'
 import type { Refusal, SessionDecision } from '#query/inbox/prove-session'
+import { toRequested } from '#query/inbox/requested-decision'
 import {
   type ReviewSession,
   roundsOf,
@@ -24,12 +25,21 @@ import type { CheckoutScreen } from '#query/inbox/unwritable-screen'
 import type { ClusterReviewRequest, ReviewFilesRecord, WrittenFiles } from '#wire/cluster-review-record'
 import { ApiError, api, bodyOf } from '../api/client'
 import type { TimeRange } from '../shell/use-url'
-import type { LoadedFiles } from './load-files'
-import { type SessionStore, type TabSession, useSession } from './session-store'
+import { type TabSession, useSession } from './session-store'
 
 export type Screen = CheckoutScreen & { readonly readAt: string }
 
 type Rounds = readonly (readonly SessionDecision[])[]
+
+/** Pauses the review. Its decision stays in the session. */
+export class UncompiledFiles extends ApiError {
+  readonly refusal: Refusal
+
+  constructor(refusal: Refusal) {
+    super(400, refusal.uncompiled?.join('\n') ?? refusal.message)
+    this.refusal = refusal
+  }
+}
 
 /** A broker reads its record again after this time. */
 const staleTime = 5 * 60_000
@@ -38,8 +48,9 @@ function keyOf(session: TabSession, rounds = roundsOf(session)): readonly unknow
   return [session.generation, session.start, session.direction, rounds]
 }
 
-function requestOf(store: SessionStore, session: ReviewSession, rounds = roundsOf(session)): ClusterReviewRequest {
-  return { ...store.files(), start: session.start, direction: session.direction, rounds } as ClusterReviewRequest
+function requestOf(session: ReviewSession, rounds = roundsOf(session)): ClusterReviewRequest {
+  const { start, direction } = session
+  return { start, direction, rounds: rounds.map((round) => round.map(toRequested)) } as ClusterReviewRequest
 }
 
 async function readScreen(body: ClusterReviewRequest): Promise<Screen | Refusal> {
@@ -58,8 +69,9 @@ export function useScreen(): UseQueryResult<Screen> {
   const query = useQuery({
     queryKey: ['review-screen', key, listsUsual],
     async queryFn() {
-      const result = await readScreen({ ...requestOf(store, session), listsUsual })
+      const result = await readScreen({ ...requestOf(session), listsUsual })
       if (!('message' in result)) return result
+      if (result.uncompiled !== undefined) throw new UncompiledFiles(result)
       // The refusal has the position of its decision, which only these rounds and these files give a meaning.
       const isAsked = (current: ReviewSession): boolean =>
         JSON.stringify(
@@ -82,12 +94,12 @@ export function useScreen(): UseQueryResult<Screen> {
 
 /** The review as it would be if the user allowed the usual connections next. It is null if that would be refused. */
 export function usePreview(isEnabled: boolean): UseQueryResult<Screen | null> {
-  const [session, store] = useSession()
+  const [session] = useSession()
   const rounds: Rounds = [...roundsOf(session), [{ verb: 'allow', id: 'usual' }]]
   return useQuery({
     queryKey: ['review-preview', keyOf(session, rounds)],
     async queryFn() {
-      const result = await readScreen(requestOf(store, session, rounds))
+      const result = await readScreen(requestOf(session, rounds))
       return 'message' in result ? null : result
     },
     enabled: isEnabled,
@@ -97,23 +109,21 @@ export function usePreview(isEnabled: boolean): UseQueryResult<Screen | null> {
 }
 
 export function useFiles(isEnabled: boolean): UseQueryResult<ReviewFilesRecord> {
-  const [session, store] = useSession()
+  const [session] = useSession()
   return useQuery({
     queryKey: ['review-files', keyOf(session)],
     queryFn: () =>
-      bodyOf(
-        api.POST('/api/v1/cluster-review/files', { body: { ...requestOf(store, session), omitsPullRequest: true } }),
-      ),
+      bodyOf(api.POST('/api/v1/cluster-review/files', { body: { ...requestOf(session), omitsPullRequest: true } })),
     enabled: isEnabled,
     staleTime,
   })
 }
 
 export function usePullRequest(): UseQueryResult<Pick<ReviewFilesRecord, 'pullRequest'>> {
-  const [session, store] = useSession()
+  const [session] = useSession()
   return useQuery({
     queryKey: ['review-pull-request', keyOf(session)],
-    queryFn: () => bodyOf(api.POST('/api/v1/cluster-review/files', { body: requestOf(store, session) })),
+    queryFn: () => bodyOf(api.POST('/api/v1/cluster-review/files', { body: requestOf(session) })),
     staleTime,
   })
 }
@@ -122,12 +132,12 @@ export function useAccess(
   { workload, hops, under }: AccessQuestion,
   range: TimeRange | undefined,
 ): UseQueryResult<OpenAccess> {
-  const [session, store] = useSession()
+  const [session] = useSession()
   const query = { ...range, workload, under, hops: hops === 2 ? '2' : '1' } as const
   return useQuery({
     queryKey: ['review-access', keyOf(session), query],
     async queryFn() {
-      const body = requestOf(store, session)
+      const body = requestOf(session)
       return (await bodyOf(api.POST('/api/v1/cluster-review/access', { params: { query }, body }))) as OpenAccess
     },
     placeholderData: keepPreviousData,
@@ -140,7 +150,7 @@ export function useChangePreview(
   change: ConnectionChange | undefined,
   decisions: readonly WordedDecision[],
 ): UseQueryResult<ChangePreview> {
-  const [session, store] = useSession()
+  const [session] = useSession()
   const rounds = roundsOf(withOwnRound(session, decisions))
   const query = change && { action: change.action, pattern: patternOfConnection(change) }
   return useQuery({
@@ -152,7 +162,7 @@ export function useChangePreview(
             bodyOf(
               api.POST('/api/v1/cluster-review/preview', {
                 params: { query },
-                body: requestOf(store, session, rounds),
+                body: requestOf(session, rounds),
               }),
             ),
     staleTime,
@@ -164,7 +174,7 @@ export function useRefresh(): UseMutationResult<unknown, Error, void> {
   const [session, store] = useSession()
   return useMutation({
     mutationKey: ['review-disk', 'read'],
-    mutationFn: () => readScreen({ ...requestOf(store, session), isFresh: true }),
+    mutationFn: () => readScreen({ ...requestOf(session), isFresh: true }),
     // If the record cannot be read, the server keeps the last one, and still reads the files again.
     onSettled: (_, error) => store.sync().then(() => store.refresh(error?.message)),
   })
@@ -176,7 +186,7 @@ export function useWrite(): UseMutationResult<WrittenFiles, Error, void> {
   return useMutation({
     mutationKey: ['review-disk', 'write'],
     async mutationFn() {
-      const body = { ...requestOf(store, session), generation: session.filesGeneration }
+      const body = { ...requestOf(session), generation: session.filesGeneration }
       await store.sync()
       return bodyOf(api.POST('/api/v1/cluster-review/write', { body }))
     },
@@ -191,9 +201,4 @@ export function useWriteError(): string | undefined {
     select: ({ options, state }) => (options.mutationKey?.[1] === 'write' ? state.error?.message : undefined),
   })
   return errors.at(-1)
-}
-
-/** Throws if the server cannot review these files. */
-export async function checkFiles(loaded: LoadedFiles): Promise<void> {
-  await readScreen({ ...loaded, files: [...loaded.files], rounds: [] })
 }

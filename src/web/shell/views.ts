@@ -50,7 +50,7 @@ export function viewsOf(server: ServerRecord | undefined): readonly View[] {
     review: server.review !== undefined,
     noReview: server.review === undefined,
     traffic: server.review !== 'checkout',
-    analysis: server.review === 'archive',
+    analysis: server.review === 'broker',
     nothing: true,
   }
   return views.filter(({ needs }) => offers[needs])

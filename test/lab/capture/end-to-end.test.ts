@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type ClusterClient, connectCluster } from '#sources/cluster/client'
 import { feedFromCluster } from '#sources/cluster/feed'
 import { launchChromium, visit } from '../../browser/chromium'
-import { button, edgesOf } from '../../browser/steps'
+import { button, edgesOf, textOf } from '../../browser/steps'
 import { type Installation, installChart } from '../chart'
 import { describeLab } from '../describe-lab'
 import { type Lab, startLab } from '../lab'
@@ -159,5 +159,20 @@ describeLab('a cluster installed from the chart', () => {
     await expect.poll(() => feed.hasNode?.('spare'), patiently).toBe(true)
     await lab.api('DELETE', '/api/v1/nodes/spare')
     await expect.poll(() => feed.hasNode?.('spare'), patiently).toBe(false)
+  })
+
+  test('an open Problems page shows that an agent has stopped, and that it is back', async ({ onTestFinished }) => {
+    const browser = await launchChromium()
+    onTestFinished(() => browser.close())
+    const { page } = await visit(browser, `${release.brokerUrl}/checks`)
+    await page.getByLabel('Token').fill(await release.token('read'))
+    await button(page, 'Sign in').click()
+    const agents = page.getByRole('region', { name: 'Agents' })
+    await textOf(agents).toMatch(/^a\s+Healthy/m)
+    await release.agent('a').stop()
+    await expect.poll(() => agents.innerText(), { timeout: 300_000, interval: 2000 }).toMatch(/^a\s+Not reporting/m)
+    await textOf(agents).toContain('1 of 2 agents healthy')
+    await release.agent('a').start()
+    await textOf(agents).toContain('2 of 2 agents healthy')
   })
 })

@@ -12,7 +12,7 @@ import { changesOfText } from '#policies/source/type-choice'
 import { parseAccessOf } from '#policies/store/decision-store'
 import { patternWithId } from '#policies/store/decisions'
 import { printGroupLine } from '#policies/store/decisions-text'
-import { printRow, type Row } from '#policies/store/lines/row'
+import { printRow, printRowSet, type Row } from '#policies/store/lines/row'
 import { printWorkloadLines, type WorkloadLine } from '#policies/store/lines/workload-line'
 import { allowText } from './allow-text'
 import { rowsOfOffers } from './baseline-rows'
@@ -24,7 +24,11 @@ export type ChoiceLines = { readonly added: readonly string[]; readonly deleted:
 /** Returns undefined for a choice that changes no such line, as an acceptance does, and for one that a write would refuse. */
 export function linesOfChoice(view: Assessed, offer: Item, verb: ChoiceVerb): ChoiceLines | undefined {
   // Nobody reads the usual connections one by one, and their lines would take most of the time of a first review.
-  if (view.input.isApplied || offer.section === 'usual') return undefined
+  return view.input.isApplied || offer.section === 'usual' ? undefined : linesOfOffer(view, offer, verb)
+}
+
+/** For the applied policies, whose files are unknown, it has only the new lines, without their fields. */
+export function linesOfOffer(view: Assessed, offer: Item, verb: ChoiceVerb): ChoiceLines | undefined {
   try {
     const item = { namespace: view.namespace, ...offer }
     const lines =
@@ -105,8 +109,11 @@ function linesOfText(assessment: ClusterAssessment, choice: ChoiceText): ChoiceL
       deleted: deleted.filter((one) => !added.includes(one)),
     }
   })
+  const ofApplied = (choice.added ?? []).flatMap(({ namespace, row }) =>
+    viewOf(assessment, namespace).input.isApplied ? `${row.verb} ${printRowSet(row)}` : [],
+  )
   return {
-    added: [...new Set(changes.flatMap(({ added }) => added))].sort(),
+    added: [...new Set([...changes.flatMap(({ added }) => added), ...ofApplied])].sort(),
     deleted: [...new Set(changes.flatMap(({ deleted }) => deleted))].sort(),
   }
 }

@@ -35,6 +35,8 @@ export type ChangePreview = {
   readonly refusal: string | null
   /** The connection of a wider line, which the user can remove instead. */
   readonly wider: Connection | null
+  /** Set if the connection works after a block or a removal. */
+  readonly stillWorks: boolean
   /** The connections outside the pattern that gain or lose access. */
   readonly others: readonly string[]
   /** The files that the change edits. */
@@ -58,19 +60,22 @@ export function previewChange(
   const traffic = wordTraffic(needs)
   if ('message' in after) {
     const wider = after.wider === undefined ? null : connectionOf(after.wider)
-    return { traffic, refusal: after.message, wider, others: [], files: [], warnings: [] }
+    return { traffic, refusal: after.message, wider, stillWorks: false, others: [], files: [], warnings: [] }
   }
+  const example = findExample(populationOf(after.outcome.assessment), { pattern: question.pattern, exceptions: [] })
+  const stillWorks = (question.action === 'block' || question.action === 'remove') && example.kind === 'allowed'
   return {
     traffic,
     refusal: null,
     wider: null,
+    stillWorks,
     others: firstLines(wordOthers(assessment, after, question.pattern), maxOthers),
     files: [...after.paths].flatMap(([namespace, paths]) =>
       [...paths].map((path) => viewOf(after.outcome.assessment, namespace).root + path),
     ),
     warnings: [
       ...wordOtherLines(before, after, question),
-      ...wordShortfall(after, question),
+      ...wordShortfall(after, question.action, example),
       ...wordNewQuestions(before, after),
     ],
   }
@@ -91,7 +96,7 @@ function wordTraffic(needs: readonly Need[]): readonly string[] {
 function wordOtherLines(before: ClusterReview, after: ClusterReview, { action }: ChangeQuestion): readonly string[] {
   const overridden = findOverridden(decidedLinesOf(before), before, after)
   if (action !== 'unblock') {
-    const deliberate = overridden.filter(({ verb, reason }) => verb === 'deny' || reason !== undefined)
+    const deliberate = overridden.filter(({ verb, reason }) => verb !== 'allow' || reason !== undefined)
     return deliberate.length === 0 ? [] : [`This overrides ${quoteLines(deliberate)}.`]
   }
   const lifted = overridden.flatMap(accessIn)
@@ -102,15 +107,18 @@ function wordOtherLines(before: ClusterReview, after: ClusterReview, { action }:
 }
 
 /** Says if the files do not end up doing what the user has chosen. */
-function wordShortfall(after: ClusterReview, { action, pattern }: ChangeQuestion): readonly string[] {
-  if (after.paths.size === 0) return ['No file changes, because the files have this decision already.']
+function wordShortfall(
+  after: ClusterReview,
+  action: AccessAction,
+  { kind }: ReturnType<typeof findExample>,
+): readonly string[] {
+  const unchanged = after.paths.size === 0 ? ['No file changes, because the files have this decision already.'] : []
   // Without its denial, a connection works or fails as the other lines say.
-  if (action === 'unblock') return []
-  const example = findExample(populationOf(after.outcome.assessment), { pattern, exceptions: [] })
-  if (action === 'allow') return example.kind === 'none' ? ['The policies still deny the connection afterwards.'] : []
-  if (example.kind === 'allowed')
+  if (action === 'unblock') return unchanged
+  if (action === 'allow') return kind === 'none' ? ['The policies still deny the connection afterwards.'] : unchanged
+  if (kind === 'allowed')
     return ['The connection still works, because another rule admits it, or no default deny applies.']
-  return example.kind === 'unknown' ? ['Portolan cannot tell whether the policies then deny the connection.'] : []
+  return kind === 'unknown' ? ['Portolan cannot tell whether the policies then deny the connection.'] : unchanged
 }
 
 function wordNewQuestions(before: ClusterReview, after: ClusterReview): readonly string[] {
