@@ -12,7 +12,7 @@ import { parseAccessPorts, printAccessPorts } from '#policies/access/access-text
 import { parsePattern, parsePatternPorts } from '#policies/patterns/parse-pattern'
 import type { Pattern, PatternEnd, PatternPorts } from '#policies/patterns/pattern'
 import { isPods, printPorts } from '#policies/patterns/pattern'
-import { isClusterName, withoutQuotes, withPlainArrows, withServiceWord } from '#policies/patterns/typed-text'
+import { hasArrow, isClusterName, withoutQuotes, withPlainArrows, withServiceWord } from '#policies/patterns/typed-text'
 import { compareAccessPorts } from '#policies/rules/draft-access'
 import { parseFieldsOf, parsingOnce, printWithFields, splitAtFields } from '#policies/store/line-fields'
 import type { EndWord } from './end-word'
@@ -214,7 +214,7 @@ export function workloadEndsOf({ clients, servers }: Row): readonly WorkloadEnd[
 
 /** True for a value of `for` that is a whole connection, and not the name of one end. */
 export function isConnectionTitle(text: string): boolean {
-  return text.startsWith('=') || / (?:→|->) /.test(text)
+  return text.startsWith('=') || hasArrow(text)
 }
 
 /** True for `KIND/NAME`, if that can become the name of a file. A flow can have any string as the name of a workload. */

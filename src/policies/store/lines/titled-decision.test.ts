@@ -28,6 +28,8 @@ test.each([
 ])('a further row of "%s" names that connection, and stores no id', (own, further) => {
   const [{ line }, other] = [parseRow(own), parseRow(further)]
   expect([other.line.id, other.line.title]).toEqual([line.id, line.title])
+  for (const arrow of ['->', ' → '])
+    expect(parseRow(further.replaceAll(/ (?:->|→) /g, arrow)).line).toMatchObject({ id: line.id, title: line.title })
   expect(printRow(decidedRow(other.context, other.row, line).row)).toBe(further)
 })
 

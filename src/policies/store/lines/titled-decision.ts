@@ -5,26 +5,34 @@ import { printPortRange } from '#base/port-range'
 import { namespaceOfEnd } from '#policies/access/access'
 import type { LineSide } from '#policies/access/access-line'
 import { parsePattern } from '#policies/patterns/parse-pattern'
+import { withPlainArrows } from '#policies/patterns/typed-text'
 import { dnsProxyId, dnsProxyTitle, itemId } from '#policies/store/item-id'
 import { parseConnection } from '#policies/store/parse-subject'
 import { statePattern } from '#policies/store/pattern-decisions'
 import { parseTitledEnd } from '#policies/store/titled-ends'
 import { type LineContext, type ResolvedEnd, resolveWord } from './resolve-word'
-import type { Row } from './row'
+import { isConnectionTitle, type Row } from './row'
 
 export type TitledDecision = { readonly id: string; readonly title: string }
 
 /** Returns undefined if the row is a decision of its own, or stores its id. */
 export function titledDecisionOf(context: LineContext, row: Row): TitledDecision | undefined {
-  const title = row.fields.get('for')
-  if (title === undefined || row.verb === 'deny' || row.fields.has('id')) return undefined
-  const id = title === dnsProxyTitle ? dnsProxyId : (idOfStatedLine(title) ?? idOfConnection(context, row, title))
+  const { verb, fields } = row
+  const text = fields.get('for')
+  if (text === undefined || verb === 'deny' || fields.has('id')) return undefined
+  if (text === dnsProxyTitle) return { id: dnsProxyId, title: text }
+  if (!isConnectionTitle(text)) return undefined
+  // The further row of a wait has `by=pattern` too, and a person can change its verb.
+  if (verb === 'allow' && fields.get('by') === 'pattern' && !fields.has('answer')) return statedLineOf(text)
+  const title = withPlainArrows(text)
+  const id = idOfConnection(context, row, title)
   return id === undefined ? undefined : { id, title }
 }
 
-function idOfStatedLine(title: string): string | undefined {
-  const pattern = title.includes(' -> ') ? undefinedOnError(() => parsePattern(title, '')) : undefined
-  return pattern && statePattern({ verb: 'allow', pattern }).id
+function statedLineOf(text: string): TitledDecision | undefined {
+  const pattern = undefinedOnError(() => parsePattern(text, ''))
+  const stated = pattern && statePattern({ verb: 'allow', pattern })
+  return stated && { id: stated.id, title: stated.text }
 }
 
 /** The id of a workload has its kind, which only a word of the row can give. */
