@@ -47,7 +47,7 @@ export async function makeDecisions(
   const rows = rowsIn(session)
   const refusal = await session.decide(...args)
   if (refusal !== undefined) return refusal
-  if (decisions.length === 1 && seenUntil === session.day) checkShownLines(session, decisions[0].choice, rows)
+  if (decisions.length === 1 && seenUntil === session.day) checkShownLines(session, decisions[0].choice, args, rows)
   const after = session.closedAccess()
   const difference = differenceOf(session, before, after)
   const alike = (probe: Connection): Connection[] => forEachMember(session, groupsOf(session.review), probe)

@@ -17,11 +17,18 @@ export function rowsIn(session: Session): readonly string[] {
 }
 
 /** `before` are the rows before the choice. The same command can also close a namespace, which gives other lines further rules. */
-export function checkShownLines(session: Session, { args, lines }: Choice, before: readonly string[]): void {
+export function checkShownLines(
+  session: Session,
+  { lines }: Choice,
+  args: readonly string[],
+  before: readonly string[],
+): void {
+  // `--ask` also takes the id of a choice that allows, and then writes its lines as waits.
+  const added = lines?.added.map((row) => (args[0] === '--ask' ? row.replace(/^allow /, 'wait ') : row))
   const after = rowsIn(session)
   const connectionOf = (row: string): string => row.split(' | ')[0]
   const count = (rows: readonly string[], row: string): number => rows.filter((one) => one === row).length
-  const unwritten = lines?.added.find((row) => !after.map(connectionOf).includes(connectionOf(row)))
+  const unwritten = added?.find((row) => !after.map(connectionOf).includes(connectionOf(row)))
   const kept = lines?.deleted.find((row) => count(before, row) > 0 && count(after, row) >= count(before, row))
   const changed = [
     ...after.filter((row) => !before.includes(row)).map((row) => `+ ${row}`),
