@@ -5,6 +5,7 @@ import { viewOf } from '#policies/assessment/namespace-view'
 import { answerVerbs } from '#policies/items/choices'
 import { type ListedItem, offersOf } from '#policies/items/item'
 import { linesOfOffer } from '#policies/items/rows/shown-lines'
+import { type Need, needTitle, ownersOf } from '#policies/needs/need'
 import type { Choices } from '#policies/review/decide/choose-items'
 import { usualId } from '#policies/review/questions/question'
 import { withoutItems } from '#policies/review/questions/split-question'
@@ -26,11 +27,18 @@ export function decideApplied(choices: Choices, reviews: Reviews): Reviews {
 export function linesOfAnswers(review: ClusterReview, decisions: readonly SessionDecision[]): readonly string[] {
   const lines = decisions.flatMap(({ verb, id }) =>
     offersWithId(review, id).flatMap((offer) => {
+      if (verb === 'deny' && offer.kind === 'denied') return offer.connections.flatMap(denialOf)
       const view = viewOf(review.outcome.assessment, offer.namespace)
       return (verb !== 'ask' && linesOfOffer(view, offer, verb)?.added) || []
     }),
   )
   return [...new Set(lines)].sort()
+}
+
+/** The line of any other denial depends on the files. */
+function denialOf(need: Need): readonly string[] {
+  const isOfWorkloads = ownersOf(need).length === 2 && need.bundle === undefined
+  return isOfWorkloads ? [`deny ${needTitle(need).replace('→', '->')}`] : []
 }
 
 export function withoutAnswered(review: Review, decisions: readonly SessionDecision[]): Review {

@@ -81,6 +81,8 @@ function membersOf(item: ListedItem): readonly ListedItem[] {
 }
 
 function linesOfText(assessment: ClusterAssessment, choice: ChoiceText): ChoiceLines {
+  const ofApplied = (choice.added ?? []).filter(({ namespace }) => viewOf(assessment, namespace).input.isApplied)
+  if (ofApplied.length > 0) return { added: ofApplied.map(({ row }) => `${row.verb} ${printRowSet(row)}`), deleted: [] }
   const changes = [...textsByFile(assessment.workspace, choice)].map(([file, text]) => {
     const { namespaces, workloads } = parseAccessOf(file).context
     const lacking = [...new Set(text.added.map(({ namespace }) => namespace))].filter((name) => !namespaces.has(name))
@@ -109,11 +111,8 @@ function linesOfText(assessment: ClusterAssessment, choice: ChoiceText): ChoiceL
       deleted: deleted.filter((one) => !added.includes(one)),
     }
   })
-  const ofApplied = (choice.added ?? []).flatMap(({ namespace, row }) =>
-    viewOf(assessment, namespace).input.isApplied ? `${row.verb} ${printRowSet(row)}` : [],
-  )
   return {
-    added: [...new Set([...changes.flatMap(({ added }) => added), ...ofApplied])].sort(),
+    added: [...new Set(changes.flatMap(({ added }) => added))].sort(),
     deleted: [...new Set(changes.flatMap(({ deleted }) => deleted))].sort(),
   }
 }
