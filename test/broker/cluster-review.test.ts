@@ -115,7 +115,7 @@ test('a cluster with a closed namespace is reviewed as it is, and takes only the
   expect(await broker.send(path, { rounds: [[{ verb: 'allow', id: 'shop/web -> shop/db:1' }]] })).toMatchObject({
     refusal: { message: expect.stringContaining('needs the files') },
   })
-  expect((await broker.post(path, { rounds: [], files: [] })).status).toBe(400)
+  expect((await broker.post(path, { rounds: [], files: [] })).status).toBe(422)
 })
 
 test('rounds that fit into one command give one', async () => {

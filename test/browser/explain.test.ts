@@ -41,7 +41,7 @@ test('the header counts five problems, each is listed once, and its page names t
   await link(page, /^Problems/).click()
   await link(page, 'Explain shop/web → shop/checkout').click()
   await textOf(region('Result')).toMatch(/^Intermittent/)
-  expect((await page.locator('main').textContent()).match(/sometimes fail/g)).toHaveLength(1)
+  expect((await page.locator('main').textContent()).match(/sometimes fail:/g)).toHaveLength(1)
   await link(page, /^Problems/).click()
   await link(page, 'Explain analytics/report → shop/db').click()
   await textOf(region('Evidence and fix').locator('.findings .badge')).toBe('Blocked now')
