@@ -28,7 +28,7 @@ export function changeNotes(change: Change): readonly Finding[] {
         ])),
     ...note(
       'review.cluster-differs',
-      'nothing is known to prune these, so they remain in effect until you delete them',
+      'nothing is known to prune these, so they remain in effect until policy apply or kubectl deletes them',
       states.unpruned,
     ),
     ...note(
