@@ -5,9 +5,9 @@ import { tunnelPorts } from '#network/istio/membership'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import type { Access, AccessEnd } from '#policies/access/access'
-import { accessPort, directions, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
+import { accessPort, directions, isWholeNamespace, namespaceOfEnd, subjectSideOf } from '#policies/access/access'
 import { accessSides, allowedBy } from '#policies/access/access-line'
-import type { RuleAccess } from '#policies/access/access-of'
+import type { EditablePolicy, RuleAccess } from '#policies/access/access-of'
 import { accessOf, deniedAccessOf, subjectOfPolicy } from '#policies/access/access-of'
 import { beyond, containsEnd, within } from '#policies/access/beyond'
 import { isDnsBesideSet } from '#policies/access/dns-queries'
@@ -93,11 +93,20 @@ const denyRulesOf = memoize(({ tierPolicies, ciliumPolicies }: Cluster) =>
 /** True if a policy is certain to isolate all of these pods. */
 export function isolates(workspace: Workspace, namespace: string, direction: Direction, pods: AccessEnd): boolean {
   if (compiledNamespaceOf(workspace, namespace)?.line[direction] === 'handwritten') return true
-  return policiesInFiles(workspace, namespace).some((policy) => {
-    const subject = subjectOfPolicy(policy)
-    return subject !== undefined && containsEnd(subject, pods) && isolatedDirectionsOf(policy).includes(direction)
-  })
+  return subjectsOf(policiesInFiles(workspace, namespace)).some(
+    ({ subject, isolated }) => isolated.includes(direction) && containsEnd(subject, pods),
+  )
 }
+
+/** A default deny comes first, because it answers for every line of its namespace. */
+const subjectsOf = memoize((policies: readonly EditablePolicy[]) =>
+  policies
+    .flatMap((policy) => {
+      const subject = subjectOfPolicy(policy)
+      return subject === undefined ? [] : { subject, isolated: isolatedDirectionsOf(policy) }
+    })
+    .toSorted((a, b) => Number(isWholeNamespace(b.subject)) - Number(isWholeNamespace(a.subject))),
+)
 
 /** A tunnel of a mesh leads to every port of its server. */
 export const portsOfTunnels = Object.values(tunnelPorts).map((port) => accessPort('TCP', port))
