@@ -3,21 +3,24 @@ import Type, { type Static } from 'typebox'
 import { action, connectionFields, Decision, scopeFields } from './cluster-review-record'
 import { nullableText } from './schema-parts'
 
-const wordedFields = {
+const madeFields = {
   ...Decision.properties,
   title: Type.String(),
   text: Type.String(),
   step: Type.Optional(Type.String()),
   change: Type.Optional(Type.Object({ ...connectionFields, action })),
   isException: Type.Optional(Type.Boolean()),
+  round: Type.Integer({ minimum: 0 }),
 }
+
+const causeFields = { message: Type.String() }
 
 const savedAnswers = Type.Array(
   Type.Object({
-    ...wordedFields,
-    round: Type.Integer({ minimum: 0 }),
+    ...madeFields,
     savedAt: Type.Optional(nullableText('Null if the time is unknown')),
     scope: Type.Optional(Type.String()),
+    refusal: Type.Optional(Type.Object(causeFields)),
   }),
 )
 
@@ -30,7 +33,7 @@ export const ChangedSession = Type.Object(
     decisions: savedAnswers,
     checkedRounds: Type.Integer({ minimum: 0 }),
     skipped: Type.Array(Type.String()),
-    refused: Type.Array(Type.Object({ decision: Type.Object(wordedFields), message: Type.String() })),
+    refused: Type.Array(Type.Object({ decision: Type.Object(madeFields), ...causeFields })),
     unfit: Type.Array(Type.String(), { description: 'The keys of the unfit answers that stay saved' }),
     listsUsual: Type.Optional(Type.Boolean()),
     keepsWritten: Type.Boolean({ description: 'False once the last write is no longer the latest step' }),

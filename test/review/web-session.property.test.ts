@@ -14,9 +14,11 @@ import {
   withAllChecked,
   withOwnRound,
   withoutDecision,
+  withoutRefusal,
   withoutUnfit,
   withRefusal,
 } from '#query/inbox/review-session'
+import { openAnswerStore } from '#sources/policies/saved-answers'
 import { openSessionClient } from '../../src/web/review/session-client'
 import { quietIo } from '../support/run-words'
 import { statedCluster } from '../support/stated-cluster'
@@ -53,6 +55,7 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('write'), tab }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('look'), tab }) },
   fc.record({ kind: fc.constant('undo'), tab }),
+  fc.record({ kind: fc.constant('dismiss'), tab }),
   fc.record({ kind: fc.constant('scope'), tab, start: fc.constantFrom(['all'], ['shop']) }),
   fc.record({ kind: fc.constant('restart'), client: change.client }),
 )
@@ -117,6 +120,8 @@ async function play(steps: readonly Step[]): Promise<void> {
     expect(await cluster.run('policy', 'compile', './policies', '--from', './cluster.yaml')).toMatchObject({ code: 0 })
   let run = await start(cluster)
   let answers: readonly Answer[] = []
+  /** The refused answers that the user has neither dismissed nor replaced. */
+  let refusals: readonly Answer[] = []
   const clientOf = new Map<string, string>()
   let scope: readonly string[] | undefined
   const keptOf = (at: number) => run.tabs[at].shared.state().kept
@@ -153,6 +158,7 @@ async function play(steps: readonly Step[]): Promise<void> {
     await update(at, (session) => withRefusal(session, refusal))
     expect(keptOf(at).session.refused.map(({ decision }) => decision.reason)).toContain(reason)
     answers = answers.filter((one) => one !== refused)
+    refusals = [...refusals, refused]
     return look(at)
   }
   const answer = (at: number, number: string, client: string, action: 'allow' | 'block') => {
@@ -195,13 +201,14 @@ async function play(steps: readonly Step[]): Promise<void> {
     expect(keptOf(0).session.decisions.map(({ reason }) => reason)).not.toContain('unsent')
     run = await start(cluster)
     await run.tabs[0].shared.sync()
-    expect(keptOf(0).hasOffer).toBe(answers.length > 0)
-    if (answers.length > 0) await run.tabs[0].shared.call('resume')
+    expect(keptOf(0).hasOffer).toBe(answers.length + refusals.length > 0)
+    if (keptOf(0).hasOffer) await run.tabs[0].shared.call('resume')
     else scope = undefined
     // An answer whose question has changed stays saved, until the user discards it.
     const { unfit } = keptOf(0).session
     const listed = unfit.flatMap(({ decisions }) => decisions.map(({ saved }) => saved.reason))
     answers = answers.filter(({ number, after }) => after === undefined || !listed.includes(number))
+    refusals = refusals.filter(({ number, after }) => after === undefined || !listed.includes(number))
     await update(0, (session) => withoutUnfit(session, unfit))
     await look(0)
     await look(1)
@@ -243,7 +250,12 @@ async function play(steps: readonly Step[]): Promise<void> {
         cluster.write(accessFile, `${others}wait ${one.client} -> shop/db:8080 | ${fields}\n`)
         await compile()
       } else if (one.kind === 'edit') await edit(one.tab, one.client, one.isBroken)
-      else if (one.kind === 'undo') {
+      else if (one.kind === 'dismiss') {
+        await run.tabs[one.tab].shared.sync()
+        const dismissed = keptOf(one.tab).session.refused.slice(0, 1)
+        refusals = refusals.filter(({ number }) => number !== dismissed[0]?.decision.reason)
+        await update(one.tab, (session) => dismissed.reduce(withoutRefusal, session))
+      } else if (one.kind === 'undo') {
         const undone = keptOf(one.tab).session.decisions.slice(-1)
         answers = answers.filter(({ number }) => number !== undone[0]?.reason)
         await update(one.tab, (session) => withAllChecked(undone.reduce(withoutDecision, session)))
@@ -258,12 +270,35 @@ async function play(steps: readonly Step[]): Promise<void> {
       // A third tab, so that the two others stay outdated.
       const { session } = await run.post('/api/v1/cluster-review/session/read', {})
       expect(session.decisions.map(({ reason }) => reason).sort()).toEqual(answers.map(({ number }) => number).sort())
+      const notices = session.refused.map(({ decision }) => decision.reason)
+      // A new answer about the same client can replace a refused one.
+      if (one.kind === 'answer' || one.kind === 'question')
+        refusals = refusals.filter(({ client, number }) => client !== one.client || notices.includes(number))
+      expect(notices.sort()).toEqual(refusals.map(({ number }) => number).sort())
+      const stored = openAnswerStore(cluster.path('policies'), {}).read()
+      expect(stored.map(({ reason }) => reason).sort()).toEqual(
+        [...answers, ...refusals].map(({ number }) => number).sort(),
+      )
       expect(session.start).toEqual(scope)
     }
   } finally {
     await run.stop()
   }
 }
+
+test('a refused answer stays saved through a restart and a write', { timeout: 120_000 }, () =>
+  play([
+    { kind: 'answer', tab: 0, client: 'shop/web', action: 'block' },
+    { kind: 'question', tab: 0, client: 'shop/job', action: 'allow' },
+    { kind: 'wait', client: 'shop/web' },
+    { kind: 'look', tab: 0 },
+    { kind: 'restart', client: 'shop/mail' },
+    { kind: 'write', tab: 0 },
+    { kind: 'restart', client: 'shop/mail' },
+    { kind: 'dismiss', tab: 0 },
+    { kind: 'restart', client: 'shop/mail' },
+  ]),
+)
 
 test('no answer is lost, and no line that the user has not seen is deleted', { timeout: 3_600_000 }, async () => {
   await fc.assert(fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 30, size: 'max' }), play), {

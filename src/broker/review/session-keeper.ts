@@ -14,6 +14,7 @@ import type { SessionDecision } from '#query/inbox/prove-session'
 import {
   emptySession,
   type KeptSession,
+  type RefusedDecision,
   type ReviewSession,
   stepsOf,
   withoutDecisions,
@@ -64,7 +65,8 @@ export function createSessionKeeper(store: AnswerStore, files?: FollowedFiles): 
   }
   const save = (): void => {
     const scope = store.scopeWith(session)
-    const own = session.decisions.map((decision) => ({ ...decision, scope }))
+    const refused = session.refused.map(({ decision, ...refusal }) => ({ ...decision, refusal }))
+    const own = [...session.decisions, ...refused].map((decision) => ({ ...decision, scope }))
     const places = new Set(own.map(placeOf))
     const unfit = session.unfit.flatMap(({ decisions }) => decisions.map((judged) => judged.saved))
     const answers = [...unfit.filter((answer) => !places.has(placeOf(answer))), ...own]
@@ -105,8 +107,8 @@ export function createSessionKeeper(store: AnswerStore, files?: FollowedFiles): 
       const judged = await judge()
       // The store lacks some answers of this session, and they would be lost.
       if (saveProblem !== undefined) throw badArgument(saveProblem)
-      const unfit = listSavedAnswers(judged.filter(({ fit }) => fit.kind !== 'fits'))
-      session = withResumed(session, fittingOf(judged), unfit)
+      const unfit = listSavedAnswers(judged.filter(({ fit }) => fit.kind !== 'fits' && fit.kind !== 'refused'))
+      session = withResumed(session, { decisions: fittingOf(judged), refused: judged.flatMap(refusedOf), unfit })
       saved = judged.map((answer) => answer.saved)
       outdated = outdatedOf(judged)
       hasBegun = true
@@ -142,6 +144,10 @@ export function createSessionKeeper(store: AnswerStore, files?: FollowedFiles): 
       save()
     },
   }
+}
+
+function refusedOf({ saved: { refusal: _, ...decision }, fit }: JudgedAnswer): readonly RefusedDecision[] {
+  return fit.kind === 'refused' ? [{ ...fit.cause, decision }] : []
 }
 
 function progressOf({ start, direction, skipped }: ReviewSession): ReviewProgress {

@@ -13,7 +13,7 @@ import { usualId } from '#policies/review/questions/question'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { digestOf } from '#policies/store/item-id'
 import { isBlocking } from '#wire/review-sections'
-import { digestsOf, type SeenQuestion, type SessionDecision } from './prove-session'
+import { digestsOf, type RefusalCause, type SeenQuestion, type SessionDecision } from './prove-session'
 
 /** `saw` names its item. `title` and `text` are the words of its question and of the choice. */
 export type SavedAnswer = SessionDecision & {
@@ -24,6 +24,8 @@ export type SavedAnswer = SessionDecision & {
   readonly savedAt?: string | null
   /** The flags that chose the namespaces of its review, such as `-n shop`. Release 0.10.0 stored none. */
   readonly scope?: string
+  /** Set if a review has refused it. Releases up to 0.14.0 stored no such answer. */
+  readonly refusal?: RefusalCause
 }
 
 /** The answer that the files give to an item. */
@@ -36,6 +38,8 @@ export type AnswerFit =
   | { readonly kind: 'written' | 'contradicted'; readonly inFiles: AnswerInFiles }
   /** Its item covers something else now, no longer exists, or is outside the scope of this review. */
   | { readonly kind: 'changed' | 'gone' | 'elsewhere' }
+  /** It waits until the user dismisses or replaces it. */
+  | { readonly kind: 'refused'; readonly cause: RefusalCause }
 
 export type JudgedAnswer = {
   readonly saved: SavedAnswer
@@ -63,7 +67,7 @@ export function judgeSavedAnswers(
     } catch (error) {
       if (!(error instanceof QueryError)) throw error
       // The user gets the same refusal, and answers that question again. This round is checked after that.
-      judged.push(...round.map((saved) => ({ saved, renewed: saved, fit: { kind: 'fits' } as const })))
+      judged.push(...round.map((saved) => withStoredRefusal({ saved, renewed: saved, fit: { kind: 'fits' } })))
     }
   }
   return judged
@@ -86,6 +90,17 @@ export function outdatedOf(judged: readonly JudgedAnswer[]): readonly SavedAnswe
 const cachedDigestsOf = memoize(digestsOf)
 
 export function judgeAnswer(review: ClusterReview, scope: string, saved: SavedAnswer): JudgedAnswer {
+  return withStoredRefusal(judgeItem(review, scope, saved))
+}
+
+/** A refused answer is never resumed by itself, and it outlasts its question. */
+function withStoredRefusal(judged: JudgedAnswer): JudgedAnswer {
+  const { refusal: cause, ...renewed } = judged.renewed
+  const staysRefused = cause !== undefined && ['fits', 'changed', 'gone'].includes(judged.fit.kind)
+  return { ...judged, renewed, fit: staysRefused ? { kind: 'refused', cause } : judged.fit }
+}
+
+function judgeItem(review: ClusterReview, scope: string, saved: SavedAnswer): JudgedAnswer {
   const { saw } = saved
   if (saw === undefined) return { saved, renewed: saved, fit: { kind: 'fits' } }
   const digest = cachedDigestsOf(review).get(saw.id)

@@ -41,10 +41,11 @@ export type Reviews = readonly [ClusterReview, ...ClusterReview[]]
 /** Applies decisions to the files, or to those of an `earlier` round. It writes nothing, and throws if it refuses one. */
 export type Decide = (choices: Choices & ClosingScope, earlier?: Reviews) => Reviews
 
-export type Refusal = {
+export type RefusalCause = { readonly message: string }
+
+export type Refusal = RefusalCause & {
   readonly round: number
   readonly index: number
-  readonly message: string
   /** For a refused removal: the stated pattern that the user can remove instead. */
   readonly wider?: Pattern
   /** Set if the policies do not follow their lines. The decision can be right, so it waits for `policy compile`. */

@@ -6,7 +6,7 @@ import { printPattern } from '#policies/patterns/pattern'
 import type { ConnectionChange } from './access/access-change'
 import type { InboxAnswer, InboxRow } from './describe-row'
 import type { InboxCard } from './list-cards'
-import type { Refusal, Session, SessionDecision, SessionScope } from './prove-session'
+import type { Refusal, RefusalCause, Session, SessionDecision, SessionScope } from './prove-session'
 import { keyOfListed, type ListedAnswer } from './word-saved-answers'
 
 /** `title` and `text` are the words of its question and its choice. The decisions of one answer have the same `step`. */
@@ -28,6 +28,7 @@ export type ReviewSession = SessionScope & {
   readonly checkedRounds: number
   /** The ids of questions. */
   readonly skipped: readonly string[]
+  /** They stay saved until the user dismisses them, or answers their questions again. */
   readonly refused: readonly RefusedDecision[]
   /** The saved answers that did not fit this review. They stay saved while they are in this list. */
   readonly unfit: readonly ListedAnswer[]
@@ -61,7 +62,7 @@ type WrittenFiles = {
   readonly answers: number
 }
 
-export type RefusedDecision = { readonly decision: WordedDecision; readonly message: string }
+export type RefusedDecision = RefusalCause & { readonly decision: MadeDecision }
 
 export const emptySession: ReviewSession = { decisions: [], checkedRounds: 0, skipped: [], refused: [], unfit: [] }
 
@@ -129,10 +130,9 @@ export function toggleRow(
 /** Returns the session with the saved decisions, all of which the next screen includes. */
 export function withResumed(
   session: ReviewSession,
-  decisions: readonly MadeDecision[],
-  unfit: readonly ListedAnswer[],
+  saved: Pick<ReviewSession, 'decisions' | 'refused' | 'unfit'>,
 ): ReviewSession {
-  return withAllChecked({ ...session, decisions, unfit, checkedRounds: 0 })
+  return withAllChecked({ ...session, ...saved, checkedRounds: 0 })
 }
 
 function isAboutSame(a: WordedDecision, b: WordedDecision): boolean {
@@ -202,11 +202,14 @@ export function withAllChecked(session: ReviewSession): ReviewSession {
 export function withRefusal(session: ReviewSession, { round, index, message }: Refusal): ReviewSession {
   const decision = checkedOf(session)[round]?.[index]
   if (decision === undefined) return session
-  return { ...withoutDecision(session, decision), refused: [...session.refused, { decision, message }] }
+  const exceptions = session.decisions
+    .filter((one) => isExceptionTo(one, decision))
+    .map((one) => ({ decision: one, message: 'it is an exception to a guarantee that was refused' }))
+  return { ...withoutDecision(session, decision), refused: [...session.refused, { decision, message }, ...exceptions] }
 }
 
 export function withoutRefusal(session: ReviewSession, { decision }: RefusedDecision): ReviewSession {
-  return { ...session, refused: session.refused.filter((one) => !isAboutSame(one.decision, decision)) }
+  return { ...session, refused: session.refused.filter((one) => !isSameDecision(one.decision, decision)) }
 }
 
 export function withoutUnfit(session: ReviewSession, answers: readonly ListedAnswer[]): ReviewSession {
@@ -216,7 +219,7 @@ export function withoutUnfit(session: ReviewSession, answers: readonly ListedAns
 
 /** Starts again in the same scope, without these decisions. Those that another tab has made since are kept. */
 export function withoutDecisions(session: ReviewSession, decisions: readonly MadeDecision[]): ReviewSession {
-  const { start, direction, unfit } = session
+  const { start, direction, refused, unfit } = session
   const kept = session.decisions.filter((one) => !decisions.some((other) => isSameDecision(one, other)))
-  return { ...emptySession, start, direction, unfit, decisions: kept, checkedRounds: kept[0]?.round ?? 0 }
+  return { ...emptySession, start, direction, refused, unfit, decisions: kept, checkedRounds: kept[0]?.round ?? 0 }
 }

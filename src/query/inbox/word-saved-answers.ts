@@ -62,6 +62,8 @@ function noteOf({ saved: { scope }, fit }: JudgedAnswer): string | null {
       return `The files now ${effects[fit.inFiles]}.`
     case 'changed':
       return 'Its question has changed, so the review asks it again.'
+    case 'refused':
+      return `It was refused: ${fit.cause.message}`
     case 'gone':
       return 'The review no longer has its question.'
     case 'elsewhere':

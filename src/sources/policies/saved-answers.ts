@@ -90,9 +90,9 @@ export function subjectOfAnswer({ id, saw }: SessionDecision): string {
   return saw.id === usualId ? `${usualId} ${saw.digest}` : saw.id
 }
 
-/** The store has one answer in each place. */
+/** The store has one answer in each place. A refused answer replaces no other. */
 export function placeOf(answer: SavedAnswer): string {
-  return `${answer.round} ${subjectOfAnswer(answer)}`
+  return `${answer.round} ${subjectOfAnswer(answer)}${answer.refusal === undefined ? '' : ' refused'}`
 }
 
 /** Another review can have answered the same item differently since, and that answer must stay. */
@@ -156,6 +156,7 @@ function isAnswer(value: unknown): value is SavedAnswer {
     answerVerbs.some((verb) => verb === value.verb) &&
     typeof value.round === 'number' &&
     (value.saw === undefined || (isRecord(value.saw) && typeof value.saw.id === 'string')) &&
+    (value.refusal === undefined || (isRecord(value.refusal) && typeof value.refusal.message === 'string')) &&
     typeof (value.savedAt ?? '') === 'string' &&
     Array.isArray(value.except ?? []) &&
     [value.id, value.title, value.text, value.reason ?? '', ...[value.except ?? []].flat()].every(

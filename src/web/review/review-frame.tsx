@@ -78,9 +78,13 @@ export function RefreshButton({ readAt }: Pick<Screen, 'readAt'>): ReactNode {
 export function RefusalNotices(): ReactNode {
   const [{ refused }, store] = useSession()
   return refused.map((refusal) => (
-    <Notice key={refusal.decision.id} tone="bad">
+    <Notice key={`${refusal.decision.round} ${refusal.decision.id}`} tone="bad">
       Your decision about <b>{refusal.decision.title}</b> was refused, and your other decisions are kept:{' '}
       <span className="refusal-message">{refusal.message}</span>
+      <div>
+        Your answer: {refusal.decision.text}
+        {refusal.decision.reason && ` (${refusal.decision.reason})`}
+      </div>
       <div className="row wrap">
         <button
           type="button"
