@@ -124,7 +124,10 @@ function rulesOfSide(
   return {
     rulesOf({ policy: { source }, rule, peer, port }) {
       const policy = policiesIn(source.object.namespace ?? '').get(printRef(source.object))
-      const own = (policy === undefined ? [] : rulesOfPolicy(policy)).filter((one) => one.source.rulePath === rule.path)
+      // Cilium's engine has a rule of its own for each item of `toPorts` that goes through a proxy.
+      const own = (policy === undefined ? [] : rulesOfPolicy(policy)).filter(
+        (one) => one.source.rulePath === rule.path || one.source.portPath.startsWith(`${rule.path}.ports[`),
+      )
       const narrowed = own.filter(
         (one) => one.source.peerPath === (peer?.path ?? rule.path) && one.source.portPath === (port?.path ?? rule.path),
       )
