@@ -140,6 +140,58 @@ describe('a namespace with both kinds', () => {
   })
 })
 
+describe('a policy of Cilium', () => {
+  const deny = policy('mill/deny', '{podSelector: {}, policyTypes: [Ingress, Egress]}')
+  const withLookups = (protocol: string, labels: string, patterns = "{matchPattern: '*'}") => ({
+    ...git,
+    ...millApps,
+    'policies/deny.yaml': deny,
+    'policies/dns.yaml': policy(
+      'mill/dns',
+      `{endpointSelector: {}, egress: [{toEndpoints: [{matchLabels: {${labels}}}], toPorts: [{ports: [{port: '53', protocol: ${protocol}}], rules: {dns: [${patterns}]}}]}]}`,
+      'CiliumNetworkPolicy',
+    ),
+  })
+  const dnsLabels = "'k8s:io.kubernetes.pod.namespace': kube-system, 'k8s:k8s-app': kube-dns"
+
+  test('with a DNS rule for any protocol becomes rules for TCP and UDP', async () => {
+    const { code, lines, run } = await importOf(withLookups('ANY', dnsLabels), './policies')
+    expect({ code, ports: lines('policies/portolan-access.txt').map((line) => /:(53\S*)/.exec(line)?.[1]) }).toEqual({
+      code: 0,
+      ports: ['53', '53/UDP'],
+    })
+    const review = await run('policy', 'review', '.', '-A', '--base', '../base')
+    expect(review.code, review.out + review.err).toBe(0)
+  })
+
+  test('with DNS names and labels without a prefix changes no access in the review', async () => {
+    const patterns = "{matchPattern: '*.example.com'}, {matchPattern: '*.*.svc.cluster.local'}"
+    const { run } = await importOf(withLookups('UDP', dnsLabels.replaceAll('k8s:', ''), patterns), './policies')
+    const review = await run('policy', 'review', '.', '-A', '--base', '../base')
+    expect(review.code, review.out + review.err).toBe(0)
+    expect(review.out).not.toMatch(/^(?:Opens|Closes)/m)
+  })
+
+  test('that Cilium rejects is not compiled, and does not pass the check', async () => {
+    const { read, write, tree, run } = await importOf(withLookups('UDP', dnsLabels), './policies')
+    const refusal = { code: 2, err: expect.stringMatching(/Cilium would reject .*dns rules require TCP or UDP/s) }
+    write('policies/portolan-access.txt', read('policies/portolan-access.txt').replace('53/UDP', '53/SCTP'))
+    const typed = tree()
+    expect(await run('policy', 'compile', './policies')).toMatchObject(refusal)
+    expect(tree()).toEqual(typed)
+
+    for (const [path, text] of Object.entries(typed)) write(path, text.replace('protocol: UDP', 'protocol: SCTP'))
+    expect(await run('policy', 'compile', './policies', '--check')).toMatchObject(refusal)
+  })
+
+  test('that Cilium rejects stays, because its lines would start to admit', async () => {
+    const spec = '{endpointSelector: {}, egress: [{toEndpoints: [{}], toCIDR: [10.0.0.0/8]}]}'
+    const files = { ...mill, 'policies/bad.yaml': policy('mill/bad', spec, 'CiliumNetworkPolicy') }
+    const { report, reasons } = await importOf(files, './policies')
+    expect({ reasons, count: report.imported.length }).toEqual({ reasons: { bad: 'rejected' }, count: 6 })
+  })
+})
+
 describe('the next apply', () => {
   const old = ['default-deny', 'grinder-in', 'grinder-out', 'hopper', 'sifter', 'silo']
   const namespace = 'apiVersion: v1\nkind: Namespace\nmetadata: {name: mill}\n'

@@ -6,6 +6,7 @@ import type { Context } from '#diagnosis/context/context'
 import { printDay } from '#flows/instant'
 import type { CheckRemarks } from '#policies/apply/rollout-report'
 import { checkFiles } from '#policies/check/check-files'
+import { rejectIneffectivePolicies } from '#policies/check/reject-ineffective'
 import type { FilesClaim, FilesVerdict } from '#policies/check/verdict'
 import { isOfStoredFact, stopsDeployment } from '#policies/check/verdict'
 import type { KnownObjects } from '#policies/source/lines-setting'
@@ -48,6 +49,7 @@ export async function checkForDeployment(
     return (files) => ({ ...known(files), withUnownedPolicies: () => undefined })
   }
   const ofFiles = checkFiles(workspace, claim)
+  if (!needsCompiling(ofFiles)) rejectIneffectivePolicies(workspace, claim.namespaces ?? entry.checked)
   const hasObjects = readCluster !== undefined || showsWorkloads(entry.store.repository) || namesObjects(flags)
   // Objects can only contradict lines and guarantees, so a directory of handwritten policies needs none.
   const hasClaims = [...storeOf(workspace).values()].some(({ file }) => (file.access ?? file.text) !== undefined)

@@ -241,8 +241,10 @@ function ciliumPorts({ toPorts = [], icmps = [] }: CiliumRuleEntry): readonly Lo
   const ports = toPorts.flatMap((rule) => {
     const lookups = rule.rules?.dns?.map(nameOfSelector)
     if (rule.ports.length === 0) return [{ path: rule.path, value: allPorts, lookups }]
+    // The DNS proxy has no listener for SCTP.
+    const anyProtocol = lookups?.length ? ['TCP', 'UDP'] : ['TCP', 'UDP', 'SCTP']
     return rule.ports.flatMap(({ path, port = '', endPort, protocol }) => {
-      const protocols = protocol && protocol !== 'ANY' ? [protocol] : ['TCP', 'UDP', 'SCTP']
+      const protocols = protocol && protocol !== 'ANY' ? [protocol] : anyProtocol
       return protocols.map((one) => ({
         path,
         value: portOfRule(one, /^\d*$/.test(port) ? Number(port) : port, endPort),

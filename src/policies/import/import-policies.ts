@@ -5,6 +5,7 @@ import { invariant } from '#base/invariant'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { isOfPortolan } from '#policies/access/access-of'
+import { findRejection } from '#policies/check/reject-ineffective'
 import { isGenerated, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -32,10 +33,11 @@ import { proveEqual } from './prove-equal'
 export type ImportOutcome = { readonly report: ImportReport; readonly edited: Edited }
 
 /**
- * `found` are the policies of the files, or of a cluster. `given` has only Portolan's, each namespace with its rendering.
+ * `all` are the policies of the files, or of a cluster. `given` has only Portolan's, each namespace with its rendering.
  * It throws a `QueryError` if the access would change.
  */
-export function importPolicies(given: Workspace, found: readonly FoundPolicy[], setting: LinesSetting): ImportOutcome {
+export function importPolicies(given: Workspace, all: readonly FoundPolicy[], setting: LinesSetting): ImportOutcome {
+  const found = all.map(withRejection)
   const converted = compiledWorkspaceOf(withHandwritten(given, found), setting)
   const cluster = knownClusterOf(setting, converted)
   const planned = planNamespaces(converted, found, cluster)
@@ -75,6 +77,13 @@ export function importPolicies(given: Workspace, found: readonly FoundPolicy[], 
     report: describeImport(report, planned, { before: converted, after: workspace, unmatched }),
     edited: editedSince(given, workspace),
   }
+}
+
+/** A policy that Cilium rejects admits nothing and isolates nothing, and its lines would do both. */
+function withRejection(policy: FoundPolicy): FoundPolicy {
+  const problem = policy.parsed && findRejection(policy.parsed)
+  if (problem === undefined) return policy
+  return { ...policy, parsed: undefined, isValid: false, obstacle: policy.obstacle ?? { kind: 'rejected', problem } }
 }
 
 function allPoliciesOf(workspace: Workspace): readonly EditablePolicy[] {

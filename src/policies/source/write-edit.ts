@@ -4,6 +4,7 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Access } from '#policies/access/access'
 import { allowedBy, keyOfFacts } from '#policies/access/access-line'
 import { comparisonOf } from '#policies/check/compare-source'
+import { rejectIneffectivePolicies } from '#policies/check/reject-ineffective'
 import { compile } from '#policies/compile/compile'
 import { type CompiledRule, keyOfPlaced } from '#policies/compile/compiled-rule'
 import { accessOfPaths, type ClosedPath } from '#policies/handwritten/rule-paths'
@@ -41,7 +42,7 @@ export type NamedConnections = {
   readonly closes?: ReadonlyMap<string, readonly Direction[]>
 }
 
-/** It throws a `QueryError` if the edit would undo a hand edit, or add a conflict. */
+/** It throws a `QueryError` if the edit would undo a hand edit, add a conflict, or leave a policy that Cilium rejects. */
 export function writeEdit(given: Workspace, edit: RowsEdit, setting: LinesSetting): Workspace {
   const { namespaces, named } = edit
   const typed = withAcceptedRows(edit.typed, namespaces, named?.parts)
@@ -54,6 +55,8 @@ export function writeEdit(given: Workspace, edit: RowsEdit, setting: LinesSettin
     return { ...write, target: { ...target, surroundings } }
   })
   const compiled = compileEdit(given, typed, writes)
+  // A review asks the engine of its cluster after its last write, and lists a policy that was rejected before.
+  if (!setting.isReviewed) rejectIneffectivePolicies(compiled, namespaces)
   const changed = planned.flatMap((write) => write.changed)
   rejectConflicts(given, compiled, { namespaces, added, changed, isCommand: named !== undefined }, setting)
   const printed = planned.map(({ target }) => target.namespace)

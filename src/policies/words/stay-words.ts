@@ -22,6 +22,8 @@ export function wordStayReason(reason: StayReason, namespace: string): string {
       return 'it has a variable or a placeholder, which a line cannot have. Write out the value, and import again.'
     case 'invalid':
       return `it cannot be read exactly: ${reason.problem}. Correct that, and import again.`
+    case 'rejected':
+      return `Cilium rejects it, so it has no effect: ${reason.problem}. Correct or delete it, and import again.`
     case 'hook':
       return 'it is a hook, which exists only during a deployment. Keep it.'
     case 'patched':
