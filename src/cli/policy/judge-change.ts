@@ -26,6 +26,7 @@ import { wordLeftOver } from '#policies/words/account-words'
 import { accountForChange, type ChangedFiles, readChangedFiles } from '#sources/policies/account/account-for-change'
 import { operatorResourcesOf } from '#sources/policies/account/operator-resources'
 import { readMarker } from '#sources/policies/cluster/marker'
+import { withdrawnFoldersOf } from '#sources/policies/cluster/withdrawn-folders'
 import { namespacesOfRepository } from '#sources/policies/deployed-pieces'
 import { listAllUnread, unreadHostsOf } from '#sources/policies/list-unread'
 import { type OpenOptions, openPolicies, type PolicyStore } from '#sources/policies/open-policies'
@@ -92,9 +93,11 @@ export async function judgeChange(
   const hasApplied = policiesByName(context.cluster).size > 0 && !setting.reading.isOwnCluster
   const settled = new Set(head.repository.entryPoints.flatMap(({ settledKeys }) => settledKeys))
   const withCluster = (side: ChangeSide): ChangeSide => withSettledObjects(side, context.cluster, settled)
+  const withdrawnFolders = withdrawnFoldersOf(head.repository)
   const complete = (review: ChangeReview): ChangeReview => ({
     ...withLeftOver(review),
     ...(scope && { renderScope: scope }),
+    ...(withdrawnFolders.length > 0 && { withdrawnFolders }),
   })
   const errors = new Set<string>()
   const differences = new Map<string, Difference>()

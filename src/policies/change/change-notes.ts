@@ -31,11 +31,10 @@ export function changeNotes(change: Change): readonly Finding[] {
       'nothing is known to prune these, so they remain in effect until policy apply or kubectl deletes them',
       states.unpruned,
     ),
-    ...note(
-      'review.cluster-differs',
-      'a merge does not deploy these, so they allow nothing until you apply them',
-      states.undeployed,
-    ),
+    ...note('review.cluster-differs', 'a merge does not deploy these, so they allow nothing until you apply them', [
+      ...states.undeployed,
+      ...leftByMerge(change),
+    ]),
     ...note('review.workload-removed', 'the change removes these workloads, so their connections count as ended', [
       ...states.retired,
     ]),
@@ -53,4 +52,11 @@ export function changeNotes(change: Change): readonly Finding[] {
       newDoubts.map(({ namespace }) => namespace),
     ),
   ]
+}
+
+/** Returns the changed policies that lack a deployer, if a merge deploys another of the same change. It then applies only one end. */
+function leftByMerge({ policies, head }: Change): readonly string[] {
+  const kept = [...policies.keys()].filter((name) => head.sourceKeys.has(name))
+  const left = kept.filter((name) => !head.deployedByMerge.has(name))
+  return left.length < kept.length ? left : []
 }

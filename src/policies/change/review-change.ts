@@ -127,6 +127,8 @@ export type ChangeReview = {
   readonly renamed?: readonly RenamedWorkload[]
   /** Set if the input has a cluster, and the repository has kustomizations or charts. */
   readonly renderScope?: RenderScope
+  /** The folders with policies that it keeps, and that their deployer no longer has, if any. */
+  readonly withdrawnFolders?: readonly string[]
   /** What became of each file and object that differs. */
   readonly account: readonly AccountEntry[]
   readonly decisions: readonly ChangedDecision[]

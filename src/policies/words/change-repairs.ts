@@ -38,6 +38,11 @@ export function repairsOf(cause: ChangeCause, change: ChangeReview, setting: Rep
   const compile = `portolan policy compile${placeOf(directory)}${lineOptions}`
   switch (cause.kind) {
     case 'compile':
+      if (change.withdrawnFolders !== undefined) {
+        const folders = joinWithLimit(change.withdrawnFolders, 3)
+        const intro = `The change takes ${folders} from its deployer. List it in the kustomization again, or restore that deployer.`
+        return [{ intro, commands: [] }]
+      }
       return [{ intro: `This generates the policies again from ${accessFile}:`, commands: [compile] }]
     case 'labels': {
       const lines = (change.relabeled ?? []).flatMap((one) => one.lines)

@@ -97,12 +97,23 @@ function generatesAnyDeployer({ pieces }: EntryPoint): boolean {
   return pieces.some(({ objects, outline = [] }) => [...objects, ...outline].some(generatesDeployers))
 }
 
-/** True for plain files that a deployer has in the base of a change. It prunes them, and nobody is known to apply them by hand. */
+/**
+ * True for plain files, or a kustomization of only policies, that a deployer has in the base of a change, and no longer.
+ * It prunes them, and nobody is known to apply them by hand.
+ */
 function isWithdrawn(entry: EntryPoint, { base, root }: Surroundings): boolean {
-  if (base === undefined || !entry.isPlain) return false
+  if (base === undefined || !(entry.isPlain || hasOnlyPolicies(entry))) return false
   const deployed = base.pieces.flatMap(({ by, slots }) => (by === undefined ? [] : slots))
   return deployed.some(
-    ({ kind, directory }) => kind === 'plain' && relative(base.root, directory) === relative(root, entry.location),
+    ({ kind, directory }) =>
+      kind === (entry.isPlain ? 'plain' : 'kustomization') &&
+      relative(base.root, directory) === relative(root, entry.location),
+  )
+}
+
+function hasOnlyPolicies({ pieces }: EntryPoint): boolean {
+  return pieces.every(
+    ({ by, policies, objects }) => by === undefined && policies.length > 0 && policies.length === objects.length,
   )
 }
 
