@@ -134,9 +134,49 @@ describe('a controller that admits the pods of every namespace', () => {
   test('serves that URL to a pod', () => {
     expect(explain(closed(entrances['a local load balancer']), 'store/till').status).toBe('ok')
   })
+})
 
-  test('is a doubt behind a load balancer without an IP address', () => {
-    const context = closed({ spec: { type: 'LoadBalancer' }, ingress: { hostname: 'lb.example.net' }, addresses: [] })
-    expect([explain(context).status, severityOfCheck(context)]).toEqual(['unknown', 'warning'])
+describe('a load balancer without an IP address', () => {
+  const block = (cidr: string) => ({ ipBlock: { cidr } })
+  const ofNetwork = networkPolicy(proxy, { ingress: [{ from: [block('81.2.69.0/24'), block('172.20.0.0/16')] }] })
+  const policies = { ...rules, 'an office and the network': [ofNetwork] }
+
+  // The statuses are those for any visitor, for a stranger and for the office.
+  test.each([
+    ['Local', 'every address', 'ok ok ok', undefined],
+    ['Local', 'every namespace', 'failed failed failed', 'error'],
+    ['Local', 'an office', 'warning failed unknown', undefined],
+    ['Local', 'the nodes', 'warning unknown unknown', undefined],
+    ['Local', 'an office and the network', 'warning unknown ok', undefined],
+    ['Cluster', 'every address', 'ok ok ok', undefined],
+    ['Cluster', 'every namespace', 'failed failed failed', 'error'],
+    ['Cluster', 'an office', 'unknown failed unknown', 'warning'],
+  ] as const)('with the policy %s and a rule for %s is %s', (externalTrafficPolicy, rule, statuses, severity) => {
+    const spec = { type: 'LoadBalancer', externalTrafficPolicy }
+    const entrance = { spec, ingress: { hostname: 'lb.example.net' }, addresses: [] }
+    const context = contextOf('Calico with iptables', entrance, policies[rule])
+    const answers = [undefined, '8.8.8.8', '81.2.69.5'].map((source) => explain(context, source))
+    expect([answers.map(({ status }) => status).join(' '), severityOfCheck(context)]).toEqual([statuses, severity])
+    for (const { causes } of answers.filter(({ status }) => status === 'unknown'))
+      expect(causes[0]?.finding.message).toContain('the input does not show whether the proxy sees')
+  })
+})
+
+describe('a controller with ports for HTTP and HTTPS', () => {
+  const ports = [
+    { name: 'http', port: 80, targetPort: 8080, nodePort: 31080 },
+    { name: 'https', port: 443, targetPort: 8443, nodePort: 31443 },
+  ]
+  const entrance = { spec: { type: 'LoadBalancer', ...local, ports }, ingress: balancer, addresses: [] }
+  const admitting = (port: number) =>
+    contextOf('Calico with iptables', entrance, [networkPolicy(proxy, { ingress: [{ ports: [{ port }] }] })])
+
+  test('has a warning if it admits only HTTPS, and a URL with HTTP fails', () => {
+    const context = admitting(8443)
+    expect([severityOfCheck(context), explain(context).status]).toEqual(['warning', 'failed'])
+  })
+
+  test('has an error if it admits neither', () => {
+    expect(severityOfCheck(admitting(9090))).toBe('error')
   })
 })

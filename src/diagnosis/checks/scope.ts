@@ -104,10 +104,14 @@ export function refInBase(scope: Scope, object: ObjectRef): ObjectRef | undefine
 }
 
 /** A denial is not certain if a policy that is not evaluated could allow the traffic, or if the plugin ignores policies. */
-export const denialProof = memoizePerContext((context): { readonly proof: Proof } => {
-  const hasDoubt =
-    context.gaps.some((gap) => gap.policy !== undefined && gap.policy.isDenyOnly !== true) ||
-    context.findings.some(({ code }) => code === 'source.unresolved-variable') ||
-    pluginIgnoresPolicies(context)
-  return { proof: hasDoubt ? 'likely' : 'certain' }
-})
+export const denialProof = memoizePerContext((context): { readonly proof: Proof } => ({
+  proof: doubtOfDenials(context) === undefined ? 'certain' : 'likely',
+}))
+
+export function doubtOfDenials(context: Context): string | undefined {
+  if (context.gaps.some((gap) => gap.policy !== undefined && gap.policy.isDenyOnly !== true))
+    return 'a policy that was not evaluated could allow it'
+  if (context.findings.some(({ code }) => code === 'source.unresolved-variable'))
+    return 'the value of a variable in the input could allow it'
+  return pluginIgnoresPolicies(context) ? 'the network plugin may not enforce policies' : undefined
+}

@@ -1,41 +1,37 @@
 /** Evaluates the policies for the hop from a visitor to the proxy of a route, with the ends that the trace of `path` gives them. */
 
 import { type Ip, parseIp, printIp } from '#base/ip'
-import { parsePrefixOrIp } from '#base/prefix'
 import type { Context } from '#diagnosis/context/context'
 import { printEntrance } from '#diagnosis/context/entrances/evaluate-entrance'
 import { contextWithMesh } from '#diagnosis/context/mesh'
 import { realNodesOf } from '#diagnosis/context/platform/agents'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
-import { internetAddresses } from '#diagnosis/context/targets/target-syntax'
 import { classOf } from '#network/policy/evaluate/classify'
-import { decideConnection } from '#network/policy/evaluate/decide-connection'
-import type { Endpoint, Entrance } from '#network/policy/evaluate/endpoint'
+import type { Entrance } from '#network/policy/evaluate/endpoint'
 import { behindEntrance } from '#network/policy/evaluate/entrance'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
-import { findExternalRanges } from '#network/policy/matrix/external-ranges'
 import type { EntryPoint } from '#network/routes/entry-point'
 import { containerPortOf, type Front, frontOf } from '#network/routes/listeners'
+import { sampleRequest } from '#network/routes/sample-request'
 import { selectedPods } from '#objects/model/cluster-index'
-import { keyOf } from '#objects/model/meta'
 import { nodeIps } from '#objects/model/node'
-import { isFromManifest, type Pod } from '#objects/model/pod'
-import { isExposed, serviceAddresses } from '#objects/model/service'
-import { accessOfAny } from './access'
+import { isFromManifest } from '#objects/model/pod'
+import { serviceAddresses } from '#objects/model/service'
 import type { Access } from './dependency'
 import { askedBy } from './parse-client'
 import { destinationThrough } from './parse-destination'
 import { resolveDependency } from './resolve-dependency'
-
-/**
- * - `closed`: no visitor gets in, by any way.
- * - `doubtful`: that holds for only some ways, or the input shows no address to trace.
- * - `limited`: only the visitors with certain addresses get in.
- */
-export type VisitorAccess = { readonly kind: 'closed' | 'doubtful' | 'limited' | 'unknown'; readonly reason: string }
-
-/** `pod` and `port` are those of the proxy. */
-type Visit = { readonly pod: Pod; readonly port: number; readonly visitor: Ip | undefined }
+import { accessOfUntracedVisit } from './untraced-visit'
+import {
+  admittedAddresses,
+  fixOfVisit,
+  maxAddresses,
+  publicVisitors,
+  sourceRangeAddresses,
+  subjectOfVisit,
+  type Visit,
+  type VisitorAccess,
+} from './visit'
 
 /** Without `visitor`, any address can call. It returns undefined if the policies admit the visitors, or if none calls the proxy's pods. */
 export function accessOfVisitors(
@@ -55,13 +51,18 @@ export function accessOfVisitors(
   )
   const target = containerPortOf(entry, port)
   if (pod === undefined || target === undefined) return undefined
-  const visit = { pod, port: target, visitor }
-  const entrances = entrancesOf(context, visit, front, port)
-  if (entrances.length === 0) return front && isExposed(front.service) ? untracedAccess(context, visit) : undefined
-  const results = entrances.map((entrance) => accessAt(context, visit, front, entrance))
+  const visit = { pod, port: target, visitor, service: front?.service }
+  const entrances = entrancesOf(context, visit, front, port).filter(
+    (entrance) => behindEntrance(context.cluster, entrance, 'TCP', 'outside').length > 0,
+  )
+  if (entrances.length === 0) return accessOfUntracedVisit(context, visit)
+  const results = entrances.map((entrance) => accessAt(context, visit, entrance))
   const closed = results.find((one) => one?.kind === 'closed')
   if (closed === undefined) return results.find((one) => one !== undefined)
-  return results.every((one) => one?.kind === 'closed') ? closed : { ...closed, kind: 'doubtful' }
+  const other = entrances.find((_entrance, at) => results[at]?.kind !== 'closed')
+  if (other === undefined) return closed
+  const doubt = `The input does not show whether visitors call that address or ${printEntrance(other)}`
+  return { ...closed, kind: 'doubtful', reason: `${closed.reason}. ${doubt}` }
 }
 
 /** Returns the addresses of the proxy's Service, or else its host port, or else its node port beside the pod and on another node. */
@@ -89,14 +90,7 @@ function entrancesOf({ cluster }: Context, visit: Visit, front: Front | undefine
   )
 }
 
-const maxAddresses = 4
-
-function accessAt(
-  context: Context,
-  visit: Visit,
-  front: Front | undefined,
-  entrance: Entrance,
-): VisitorAccess | undefined {
+function accessAt(context: Context, visit: Visit, entrance: Entrance): VisitorAccess | undefined {
   const { family } = entrance.ip
   const [behind] = behindEntrance(context.cluster, entrance, 'TCP', 'outside')
   if (behind === undefined) return undefined
@@ -109,66 +103,29 @@ function accessAt(
     if (outcome.kind === 'denied') return outcome.mesh ? { kind: 'ok' } : outcome
     return results.find(({ access }) => access?.kind === 'ok')?.access
   }
-  const ofRanges = (front?.service.loadBalancerSourceRanges ?? []).flatMap((text) => parsePrefixOrIp(text)?.ip ?? [])
   const [anyone] = (visit.visitor ? [visit.visitor] : publicVisitors).filter((ip) => ip.family === family).map(accessOf)
   if (anyone?.kind === 'ok') return undefined
   if (anyone?.kind === 'unknown') return anyone
-  const others = (visit.visitor ? [] : [...admittedAddresses(context, visit), ...ofRanges.slice(0, maxAddresses)])
+  const others = (visit.visitor ? [] : [...admittedAddresses(context, visit), ...sourceRangeAddresses(visit)])
     .filter((ip) => ip.family === family)
     .map(accessOf)
   const denial = [anyone, ...others].find((one) => one?.kind === 'denied')
   const isOpenToSome = others.some((one) => one !== undefined && one.kind !== 'denied')
   // The source ranges of the Service stop the public address before any policy.
   if (denial === undefined || (isOpenToSome && anyone === undefined)) return undefined
-  const subject = isOpenToSome
-    ? 'only some addresses reach'
-    : visit.visitor
-      ? `${printIp(visit.visitor)} does not reach`
-      : 'visitors do not reach'
   return {
     kind: isOpenToSome ? 'limited' : 'closed',
-    reason: `${subject} the proxy at ${printEntrance(entrance)}: ${denial.reason}`,
+    reason: `${subjectOfVisit(visit, isOpenToSome)} the proxy at ${printEntrance(entrance)}: ${denial.reason}`,
+    fix: fixOfVisit(context, visit),
   }
 }
 
-const publicVisitors = internetAddresses.client.flatMap((text) => parseIp(text) ?? [])
-
-/** Returns an address of each of the first ranges that the policies admit to the proxy. */
-function admittedAddresses(context: Context, { pod, port }: Visit): readonly Ip[] {
-  const { policyIndex } = preparedPoliciesOf(context)
-  const target = classOf(policyIndex, { kind: 'pod', pod })
-  const isAdmitted = (ip: Ip): boolean => {
-    const source = classOf(policyIndex, { kind: 'address', ip }).id
-    return decideConnection(policyIndex, { source, target: target.id, protocol: 'TCP', port }) !== 'denied'
-  }
-  const ranges = findExternalRanges(policyIndex)
-  return (['ipv4', 'ipv6'] as const).flatMap((family) =>
-    ranges
-      .seenBy(target, family)
-      .map(({ example }) => example)
-      .filter(isAdmitted)
-      .slice(0, maxAddresses),
+/** Whether the routes stay available if port 80 is closed. Something in front of the proxy often ends TLS for a route without a certificate. */
+export function servesHttps(context: Context, entry: EntryPoint): boolean {
+  const mayUseTls = [...entry.candidates.values()]
+    .flat()
+    .some((one) => one.listener === undefined || sampleRequest(one, '')?.isTls !== false)
+  return (
+    mayUseTls && containerPortOf(entry, 443) !== undefined && accessOfVisitors(context, entry, 443)?.kind !== 'closed'
   )
-}
-
-/** The policies can see a visitor, a load balancer or another node, so only the denial of all of them is reported. */
-function untracedAccess(context: Context, visit: Visit): VisitorAccess | undefined {
-  const { pod, port } = visit
-  if (admittedAddresses(context, visit).length > 0) return undefined
-  const node = [...context.cluster.nodes.values()].find(({ meta }) => meta.name !== pod.nodeName)
-  const sources: readonly Endpoint[] = [
-    ...publicVisitors.slice(0, 1).map((ip) => ({ kind: 'address', ip }) as const),
-    ...(node === undefined ? [] : [{ kind: 'node', node } as const]),
-  ]
-  const denial = accessOfAny(context, sources, { endpoint: { kind: 'pod', pod }, protocol: 'TCP', port })
-  if (denial?.kind !== 'denied' || denial.mesh) return undefined
-  return { kind: 'doubtful', reason: `the proxy admits no address outside the cluster: ${denial.reason}` }
-}
-
-export function fixForVisitors(entry: EntryPoint, port: number): string {
-  const service = frontOf(entry, port)?.service
-  const fix = `allow the addresses of the visitors with an ipBlock, on port ${containerPortOf(entry, port)} of the proxy’s pods`
-  return service?.externalTrafficPolicy === 'Cluster'
-    ? `${fix}. A node can replace those with its own, so also allow the nodes, or set externalTrafficPolicy: Local in Service ${keyOf(service.meta)}`
-    : fix
 }

@@ -4,11 +4,11 @@ import { undefinedOnFailure } from '#base/failure'
 import { parseIp } from '#base/ip'
 import { isGap } from '#diagnosis/checks/check-cluster'
 import { placeOf } from '#diagnosis/checks/fault'
-import { denialProof } from '#diagnosis/checks/scope'
+import { doubtOfDenials } from '#diagnosis/checks/scope'
 import { QueryError } from '#diagnosis/context/query-error'
 import { internetAddresses, isInternet } from '#diagnosis/context/targets/target-syntax'
 import { deniedBackends } from '#diagnosis/dependencies/stages/policy'
-import { accessOfVisitors, fixForVisitors } from '#diagnosis/dependencies/visitor-access'
+import { accessOfVisitors } from '#diagnosis/dependencies/visitor-access'
 import { type PathReport, type PathRequest, queryPath } from '#diagnosis/path/path'
 import { isServedByNodeProxy } from '#objects/model/node-proxy'
 import { isExposed } from '#objects/model/service'
@@ -96,13 +96,14 @@ function visitorCauses({ context }: Assessment, { url, packet }: Question): read
   const { port } = url.request
   const access = accessOfVisitors(context, entry, port, visitor)
   if (access === undefined) return []
-  const { kind, reason: message } = access
-  if (kind === 'unknown')
-    return [newCause('controller', 'unknown', { code: 'coverage.gap', title: 'Not decided', message })]
-  const isCertain = kind === 'closed' && denialProof(context).proof === 'certain'
-  const code = kind === 'limited' ? 'route.source-restricted' : 'check.proxy-blocked'
-  const status = isCertain ? 'failed' : kind === 'limited' ? 'warning' : 'unknown'
-  return [newCause('controller', status, { code, message, hint: fixForVisitors(entry, port) })]
+  const { kind, reason, fix } = access
+  const text = { message: reason, ...(fix && { hint: fix }) }
+  if (kind === 'limited') return [newCause('controller', 'warning', { ...text, code: 'route.source-restricted' })]
+  const code = kind === 'unknown' ? 'coverage.gap' : 'check.proxy-blocked'
+  const doubt = kind === 'closed' ? doubtOfDenials(context) : undefined
+  if (kind === 'closed' && doubt === undefined) return [newCause('controller', 'failed', { ...text, code })]
+  const message = doubt === undefined ? reason : `${reason}. However, ${doubt}`
+  return [newCause('controller', 'unknown', { ...text, code, title: 'Not decided', message })]
 }
 
 /** Source ranges, traffic policies and masquerading decide for an external client, so `path` traces its packet. */

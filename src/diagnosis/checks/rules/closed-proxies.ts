@@ -1,10 +1,10 @@
 /** Reports an ingress controller or a gateway whose own policies shut its visitors out. */
 
 import { connectionsTo } from '#diagnosis/checks/breaks'
-import { accessOfVisitors, fixForVisitors } from '#diagnosis/dependencies/visitor-access'
+import { accessOfVisitors, servesHttps } from '#diagnosis/dependencies/visitor-access'
 import type { EntryPoint } from '#network/routes/entry-point'
 import { entryPointsOf } from '#network/routes/entry-points'
-import { containerPortOf, frontOf } from '#network/routes/listeners'
+import { frontOf } from '#network/routes/listeners'
 import { sampleRequest } from '#network/routes/sample-request'
 import { type Fault, placeOf, withDoubt } from '../fault'
 import { defineRule } from '../rule'
@@ -35,17 +35,13 @@ function faultsOfProxy(scope: Scope, entry: EntryPoint): readonly Fault<typeof c
   return [...used].flatMap((port) => {
     const access = accessOfVisitors(context, entry, port)
     if (access?.kind !== 'closed' && access?.kind !== 'doubtful') return []
-    // A route without a certificate is often served only over HTTPS, which something in front of the proxy ends.
-    const isOnlyHttps =
-      port === 80 &&
-      containerPortOf(entry, 443) !== undefined &&
-      ['limited', undefined].includes(accessOfVisitors(context, entry, 443)?.kind)
+    const isOnlyHttps = port === 80 && servesHttps(context, entry)
     const service = frontOf(entry, port)?.service
     return {
       code,
       ...placeOf((service ?? pod).meta),
       message: access.reason,
-      hint: fixForVisitors(entry, port),
+      ...(access.fix && { hint: access.fix }),
       proof: withDoubt(denialProof(context).proof, access.kind === 'doubtful' || isOnlyHttps),
       cause: service ? { kind: 'denied', service: service.meta } : { kind: 'other', id: `visitors of ${entry.name}` },
       seenIn: 'service',

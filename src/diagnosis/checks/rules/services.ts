@@ -8,6 +8,7 @@ import { contextFinding } from '#diagnosis/context/findings'
 import { podSetsByNamespace } from '#diagnosis/dependencies/pod-sets'
 import { resolutionsOf, resolutionsTo } from '#diagnosis/dependencies/resolve-dependency'
 import { vacantRoleOf } from '#diagnosis/dependencies/role-label'
+import { servesHttps } from '#diagnosis/dependencies/visitor-access'
 import { driftFindings } from '#diagnosis/drift/findings'
 import { whyPodsFail } from '#diagnosis/evidence/pod-failure'
 import { diagnoseService } from '#diagnosis/service/explain'
@@ -15,13 +16,14 @@ import { explainFindings } from '#diagnosis/service/findings'
 import { groupByCause } from '#diagnosis/service/group-by-cause'
 import { dnsFindings } from '#network/dns/findings'
 import { traceFindings } from '#network/netfilter/trace/findings'
+import { entryPointsOf } from '#network/routes/entry-points'
 import { endpointSliceFindings } from '#network/services/endpointslices/findings'
 import { servicePlanFindings } from '#network/services/plan/findings'
 import { selectedPods } from '#objects/model/cluster-index'
 import { keyOf, labelsMatchSelector, refOf } from '#objects/model/meta'
 import { isServedByNodeProxy } from '#objects/model/node-proxy'
 import { isFromManifest, namedPorts } from '#objects/model/pod'
-import { isHeadless, type Service, type ServicePort } from '#objects/model/service'
+import { isExposed, isHeadless, type Service, type ServicePort } from '#objects/model/service'
 import type { StageName } from '#objects/model/stage'
 import { trafficPolicyGapKind } from '#objects/model/traffic-policy/pod-attachment'
 import { type Fault, faultOf, withDoubt } from '../fault'
@@ -205,6 +207,8 @@ function weigh(scope: Scope, fault: Fault, { service, hasUnseenClients, isElsewh
         cause: { kind: 'denied', service: meta },
         seenIn: 'service',
       }
+      if (closesOnlyPlainHttp(scope, service, fault))
+        return { ...denial, proof: withDoubt(denial.proof, true), isFatalIfNeeded: denial.proof === 'certain' }
       if (hasUnseenClients || service.type === 'LoadBalancer' || service.type === 'NodePort') return denial
       return allowForAbsentPods(scope, denial, () =>
         pods.length === cluster.pods.size || isOnlyScraped(service, fault) ? 'possible' : 'likely',
@@ -286,12 +290,24 @@ function portOf({ ports }: Service, { path }: Fault): ServicePort | undefined {
   return ports.find((_port, index) => path === `spec.ports[${index}].targetPort`)
 }
 
-/** Whether the denied ports serve only metrics. Their scraper is usually installed separately. */
-function isOnlyScraped(service: Service, fault: Fault): boolean {
-  const denied = service.ports.flatMap((_port, index) =>
+function deniedPortIndexes({ ports }: Service, fault: Fault): readonly number[] {
+  return ports.flatMap((_port, index) =>
     [fault, ...(fault.related ?? [])].some(({ path }) => path === `spec.ports[${index}]`) ? index : [],
   )
-  return denied.every((index) => isMetricsPort(service, index))
+}
+
+/** Whether the denied ports serve only metrics. Their scraper is usually installed separately. */
+function isOnlyScraped(service: Service, fault: Fault): boolean {
+  return deniedPortIndexes(service, fault).every((index) => isMetricsPort(service, index))
+}
+
+/** Closing port 80 of an ingress controller or a gateway is a common choice. */
+function closesOnlyPlainHttp({ context }: Scope, service: Service, fault: Fault): boolean {
+  return (
+    isExposed(service) &&
+    deniedPortIndexes(service, fault).every((index) => service.ports[index]?.port === 80) &&
+    entryPointsOf(context.cluster).some((entry) => entry.services.includes(service) && servesHttps(context, entry))
+  )
 }
 
 /** Whether a Service port serves only metrics. An annotated port can also serve the application if it is the only one. */
