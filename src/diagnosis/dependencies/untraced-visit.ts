@@ -7,7 +7,7 @@ import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { classifyAddress } from '#flows/address'
 import { classOf } from '#network/policy/evaluate/classify'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
-import { findExternalRanges } from '#network/policy/matrix/external-ranges'
+import { type ExternalRange, findExternalRanges } from '#network/policy/matrix/external-ranges'
 import { nodeIps } from '#objects/model/node'
 import { isExposed } from '#objects/model/service'
 import { accessOfAny } from './access'
@@ -98,6 +98,8 @@ const privateAddresses = ['10.0.0.1', '100.64.0.1', '172.16.0.1', '192.168.0.1',
 
 const atAddress = (ip: Ip): Endpoint => ({ kind: 'address', ip })
 
+const isInRange = ({ from, to }: ExternalRange, ip: Ip): boolean => from <= ipToBigint(ip) && ipToBigint(ip) <= to
+
 /** The visitor comes first. A load balancer can be a proxy, which sends from the network of the nodes. */
 function sourcesOf(context: Context, visit: Visit): readonly Source[] {
   const { pod, port, service, visitor } = visit
@@ -114,12 +116,13 @@ function sourcesOf(context: Context, visit: Visit): readonly Source[] {
   const inPrivateRanges = ranges
     .map(({ example }) => example)
     .filter((ip) => classifyAddress(printIp(ip)) === 'private')
-  const anyPrivate = [...ofFamily(privateAddresses), ...inPrivateRanges].map(atAddress)
+  const privateIps = [...ofFamily(privateAddresses), ...inPrivateRanges]
+  const anyPrivate = privateIps.map(atAddress)
   const realNodes = realNodesOf(context.cluster)
-  const ofNodes = ofFamily(realNodes.flatMap((node) => parseIp(nodeIps(node)[0] ?? '') ?? [])).map(ipToBigint)
+  const ofNodes = ofFamily(realNodes.flatMap((node) => parseIp(nodeIps(node)[0] ?? '') ?? []))
   const besideNodes = ranges
-    .filter(({ from, to }) => ofNodes.some((ip) => from <= ip && ip <= to))
-    .map(({ example }) => atAddress(example))
+    .filter((range) => ofNodes.some((ip) => isInRange(range, ip)))
+    .map((range) => atAddress(privateIps.find((ip) => isInRange(range, ip)) ?? range.example))
   const balancer = {
     name: 'a load balancer',
     likely: anyPrivate,
