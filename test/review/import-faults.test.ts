@@ -127,6 +127,15 @@ describe('a namespace with both kinds', () => {
   }
 
   test.each([
+    ['NetworkPolicy', rules.slice(1, 2)],
+    ['CiliumNetworkPolicy', rules],
+  ])('compiles to %s if that has most policies, and both have a default deny', async (kind, others) => {
+    const all = [defaultDeny, cilium('mill/deny', '{endpointSelector: {}, egress: [{}]}'), ...others]
+    const { tree } = await importOf({ ...git, ...millApps, 'policies/all.yaml': all.join('---\n') }, './policies')
+    expect(tree()).toHaveProperty([`policies/zz-mill.default-deny-ingress.${kind.toLowerCase()}.yaml`])
+  })
+
+  test.each([
     ['standard', policy('mill/deny', '{podSelector: {}, policyTypes: [Ingress, Egress]}')],
     ['Cilium', cilium('mill/deny', '{endpointSelector: {}, ingress: [{}], egress: [{}]}')],
   ])('is imported whole under a %s default deny', async (_, deny) => {
@@ -138,6 +147,14 @@ describe('a namespace with both kinds', () => {
     const review = await run('policy', 'review', '.', '-A', '--base', '../base')
     expect(review.code, review.out + review.err).toBe(0)
   })
+})
+
+test('a half that the other end admits in part gets no warning', async () => {
+  const silo = policy('mill/silo', ingressOf('silo', `{from: [${app('grinder')}]}`))
+  const { report, run } = await importOf({ ...mill, 'policies/silo.yaml': silo }, './policies')
+  const halves = report.warnings.flatMap(({ kind, conflict }) => (kind === 'half' ? [conflict.connection] : []))
+  expect(halves).toEqual([['mill/sifter', 'mill/grinder:8080']])
+  expect((await run('policy', 'compile', './policies', '--check')).out).not.toContain('mill/silo')
 })
 
 describe('a policy of Cilium', () => {

@@ -24,7 +24,7 @@ import { rivalsOfAllowed, unevaluated } from './find-rivals'
 import { doubtsOfAllowed } from './find-unchecked'
 import type { CheckedFiles, CutEnd, ObjectFacts } from './known-ends'
 import { patternOfConnection } from './known-ends'
-import type { CheckResults, EndDenies, LineDoubt, LineNote } from './verdict'
+import type { CheckResults, EndDenies, LineConflict, LineDoubt, LineNote } from './verdict'
 
 /** `address` is the one that the user has typed for the server. */
 export function checkAllowed(
@@ -38,7 +38,7 @@ export function checkAllowed(
     ...(pattern === undefined ? [] : [{ conflicts: findFailingWays(files, pattern, address) }]),
     ...(pattern === undefined || address !== undefined ? [] : checkLookups(files, pattern)),
   ]
-  if (origin === 'imported') return results.map(asHalf)
+  if (origin === 'imported') return results.map((one) => asHalf(files, one))
   // The packets of a recorded line have shown that its server has this address and this port.
   if (origin === 'recorded' || pattern === undefined) return results
   const wrong = findWrongEnd(files, 'allow', pattern)
@@ -51,13 +51,20 @@ export function checkAllowed(
 }
 
 /** An import keeps the access as it was, and the other half of a rule may never have existed. A deny rule is a fault all the same. */
-function asHalf({ conflicts = [], doubts = [] }: Partial<CheckResults>): Partial<CheckResults> {
+function asHalf(files: CheckedFiles, { conflicts = [], doubts = [] }: Partial<CheckResults>): Partial<CheckResults> {
   const halves = conflicts.filter((conflict) => 'connection' in conflict && !('deniedBy' in conflict))
   return {
     conflicts: conflicts.filter((conflict) => !halves.includes(conflict)),
     doubts: doubts.filter(({ kind }) => kind === 'unevaluated'),
-    notes: halves.map((conflict): LineNote => ({ kind: 'half', conflict })),
+    notes: halves.filter((one) => !mayWorkInPart(files, one)).map((conflict): LineNote => ({ kind: 'half', conflict })),
   }
+}
+
+/** A half can have more ports or pods than the other end admits, and still be the only rule for those that it does admit. */
+function mayWorkInPart({ objects }: CheckedFiles, conflict: LineConflict): boolean {
+  const pattern = conflict.kind === 'end-denies' ? patternOfConnection(conflict.connection) : undefined
+  if (pattern === undefined || !objects?.knowsEnds(pattern)) return false
+  return objects.reach({ pattern, exceptions: [] }).kind !== 'none'
 }
 
 function checkEnds(files: CheckedFiles, allowed: AllowedConnection): Partial<CheckResults> {
