@@ -55,7 +55,7 @@ export function draftDeployer(
   const nearest = deployers.find(({ by }) => !by?.isFluxKustomization)?.by ?? model
   const { apiVersion, kind, spec, obstacle } = model.isFluxKustomization
     ? { ...kustomizationOf(model, path), obstacle: findSourceLimit(repository, local, path) }
-    : applicationOf(repository, model, nearest, { path, namespace: part?.scope.namespace })
+    : applicationOf(repository, model, nearest, { path: path || '.', namespace: part?.scope.namespace })
   const folder = isWrittenInFile(local) ? folderOfDeployers(repository, lineageOf(pieces, local)) : undefined
   const kustomization = folder && layout?.fileAt(folder)
   return {

@@ -53,10 +53,22 @@ function chooseFolder(repository: GroupedRepository, contents: HomeContents, sco
     pieces.flatMap(({ slots }) => slots.filter((slot) => slot.kind !== 'plain' && isSamePath(slot.directory, folder)))
   const fits = (folder: string): boolean =>
     slotsAt(folder).every((slot) => slot.kind === 'kustomization' && mayList(repository, slot, scope))
-  if (folderOfLines !== undefined && fits(folderOfLines)) return folderOfLines
   const [only, second] = new Set(policies.map(({ origin }) => dirname(origin.file)))
-  if (only !== undefined && second === undefined && fits(only)) return only
   const named = directoryNamesOf(scope.namespace).map((name) => join(directory, name))
+  if (folderOfLines !== undefined && hasOnlyLines(repository, contents, folderOfLines, scope)) {
+    const usual = join(
+      directory,
+      isSamePath(repository.root, directory) ? 'policies' : '',
+      portableNameOf(scope.namespace),
+    )
+    const generated = policies.filter(isGenerated).map(({ origin }) => dirname(origin.file))
+    const deployed = [...(only === undefined || second !== undefined ? [] : [only]), ...named].filter((folder) =>
+      pieces.some((piece) => deploysNewFiles(repository, piece, folder, scope)),
+    )
+    return [...generated, ...deployed].find(fits) ?? usual
+  }
+  if (folderOfLines !== undefined && fits(folderOfLines)) return folderOfLines
+  if (only !== undefined && second === undefined && fits(only)) return only
   const existing = named.find((folder) => isDirectory(folder) && fits(folder))
   if (existing !== undefined) return existing
   const isOfNamespace = slotsAt(directory).some(({ namespace }) => namespace === scope.namespace)
@@ -64,6 +76,32 @@ function chooseFolder(repository: GroupedRepository, contents: HomeContents, sco
   if (fits(directory) && (isOfNamespace || (scope.isOnly && hasOnlyPolicies))) return directory
   const folder = join(directory, portableNameOf(scope.namespace))
   return fits(folder) ? folder : join(directory, 'policies', portableNameOf(scope.namespace))
+}
+
+/** True if a folder has the lines of a cluster whose deployers take only the folders below it, as after an import in place. */
+function hasOnlyLines(
+  repository: GroupedRepository,
+  { pieces }: HomeContents,
+  folder: string,
+  scope: NamespaceScope,
+): boolean {
+  const deployed = pieces.filter(({ by }) => by !== undefined)
+  const inside = deployed.flatMap(({ slots }) => slots.filter(({ directory }) => isWithin(folder, directory)))
+  return (
+    isSamePath(folder, repository.directory) &&
+    inside.length > 0 &&
+    !inside.some(({ directory }) => isSamePath(directory, folder)) &&
+    !deployed.some((piece) => takesFilesOf(repository, piece, folder, scope) || readsAsChart(repository, piece, folder))
+  )
+}
+
+function deploysNewFiles(repository: GroupedRepository, piece: Piece, folder: string, scope: NamespaceScope): boolean {
+  const { by, slots } = piece
+  if (by === undefined || (by.files?.include ?? by.files?.exclude) !== undefined) return false
+  return (
+    takesFilesOf(repository, piece, folder, scope) ||
+    slots.some(({ kind, directory }) => kind === 'kustomization' && isSamePath(directory, folder))
+  )
 }
 
 /** The uses of the nearest kustomization in or above the folder. One outside the cluster's directory is never edited. */
