@@ -122,6 +122,59 @@ describeLab('an import', () => {
     expect(mill.read('overlays/staging/kustomization.yaml')).toContain('../../policies/test/store')
   })
 
+  test('names the overlay that deletes a shared policy, and prints no command', async () => {
+    const patch = `{$patch: delete, apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: default-deny, namespace: mill}}`
+    const mill = repositoryOf({
+      ...base,
+      'base/policies.yaml': defaultDeny,
+      'overlays/prod/kustomization.yaml': listing('../../base'),
+      'overlays/local/kustomization.yaml': `${listing('../../base')}patches:\n  - patch: '${patch}'\n`,
+    })
+    const { code, text } = await mill.import('./overlays/prod')
+    expect({ code, text }).toEqual({
+      code: 1,
+      text: expect.stringContaining('a patch of overlays/local changes or deletes it'),
+    })
+    expect(text).not.toContain('portolan policy import')
+    expect(await mill.import('./overlays/prod', './overlays/local')).toMatchObject({
+      code: 1,
+      text: expect.stringContaining('overlays/local would no longer render'),
+    })
+  })
+
+  test('lists the folder in the overlay, and names what changes for later manifests', async () => {
+    const mill = repositoryOf({
+      ...base,
+      'overlays/prod/kustomization.yaml': listing('../../base'),
+      'store/deny.yaml': defaultDeny.replace('mill', 'store'),
+      ...fluxCluster('prod', flux('apps', 'overlays/prod'), flux('store', 'store')),
+    })
+    const { text } = await mill.import('.')
+    expect(mill.read('base/kustomization.yaml')).toBe(listing('apps.yaml'))
+    expect(mill.read('overlays/prod/kustomization.yaml')).toBe(listing('../../base', '../../policies/prod/mill'))
+    expect(text).toMatch(/Later store\/kustomization.yaml is new\..* base\/kustomization.yaml loses its default deny/)
+  })
+
+  test('at the root gives a later namespace a folder of its own', async () => {
+    const store = application('store', 'store', { source: "directory: {include: 'all.yaml'}" })
+    const { 'policies/silo.yaml': silo, ...others } = millPolicies
+    const mill = repositoryOf({
+      ...others,
+      'apps/all.yaml': `${joined(millApps)}---\n${silo}`,
+      'store/all.yaml': joined({ ...millApps, defaultDeny }).replaceAll('namespace: mill', 'namespace: store'),
+      'argocd/all.yaml': [
+        application('policies', 'policies'),
+        application('apps', 'apps'),
+        store.replace('mill', 'store'),
+      ].join('---\n'),
+    })
+    expect(await mill.import('.')).toMatchObject({ code: 0 })
+    expect(mill.lines()).not.toEqual([])
+    const { out, err } = await mill.run('policy', 'allow', 'mill/hopper', 'store/silo:5432', '.')
+    expect(out + err).toMatch(/^ +path: policies\/store$/m)
+    expect(Object.keys(mill.tree()).filter((path) => /^[^/]+\.yaml$/.test(path))).toEqual([])
+  })
+
   test('of independent clusters prints one command for each', async () => {
     const own = (name: string): Files => ({
       ...Object.fromEntries(Object.entries(base).map(([path, text]) => [path.replace('base', name), text])),

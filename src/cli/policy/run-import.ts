@@ -50,11 +50,13 @@ export async function runImport(io: Io, given: readonly string[], options: Impor
   tuneCompilerForRepository(given[0] ?? '.')
   io.onStep?.('reading the policies')
   const opened = await openImport(given, [...new Set(namespaces)], reading)
-  if (namesObjects(flags) && opened.filter((cluster) => cluster.given.length > 0).length > 1)
+  const hasSeveral = opened.filter((cluster) => cluster.given.length > 0).length > 1
+  if (namesObjects(flags) && hasSeveral)
     throw badArgument('--context and --from name the objects of one cluster; leave them out to import several')
   const undeployed = listUndeployedFiles(opened).filter((file) => !flags.from?.includes(file))
   const clusters: ClusterToImport[] = []
-  for (const cluster of opened) clusters.push(await withObjects(io, cluster, { flags, namespaces, undeployed }))
+  for (const cluster of opened)
+    clusters.push(await withObjects(io, cluster, { flags, namespaces, undeployed, hasSeveral }))
 
   io.onStep?.('turning the policies into lines')
   const planned = await planImport(clusters, reading).catch((error: unknown) =>
@@ -74,16 +76,18 @@ type ObjectSetting = {
   readonly flags: LinesFlags
   readonly namespaces: readonly string[]
   readonly undeployed: readonly string[]
+  /** The command names several clusters, so the current context can be any of them. */
+  readonly hasSeveral: boolean
 }
 
 /** Without any policy in its files, a cluster supplies those that it has applied. */
 async function withObjects(io: Io, opened: OpenedCluster, setting: ObjectSetting): Promise<ClusterToImport> {
-  const { flags, namespaces } = setting
+  const { flags, namespaces, hasSeveral } = setting
   const { directory, repository, given } = opened
   const hasFiles =
     opened.found.some(({ obstacle }) => obstacle?.kind !== 'unselected' || namespaces.length > 0) ||
     deployedPiecesOf(repository).some(({ policies }) => policies.some(({ object }) => isGenerated(object)))
-  const isRead = given.length > 0 && (namesObjects(flags) || !hasFiles)
+  const isRead = given.length > 0 && !hasSeveral && (namesObjects(flags) || !hasFiles)
   if (isRead && !hasFiles) await rejectMissingInput(given.join(' '), setting)
   const manifests: RawObject[] = []
   const each = (object: RawObject): void => {

@@ -30,6 +30,7 @@ export type StayReason =
   | { readonly kind: 'chart'; readonly chart: string }
   /** A deployer, a controller or another directory has applied it. */
   | { readonly kind: 'owned'; readonly owner: string }
+  | { readonly kind: 'patched-elsewhere'; readonly users: readonly string[] }
   | { readonly kind: 'invalid' | 'rejected'; readonly problem: string }
   | { readonly kind: 'duplicate'; readonly place: string }
   /** The edit of its file would not be exact. */

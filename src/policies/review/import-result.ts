@@ -19,6 +19,10 @@ export type ClusterImport = ImportReport & {
 /** `undeployed` are the files with policies that no cluster of the import deploys. */
 export type ImportResult = Readonly<Record<'created' | 'edited' | 'deleted' | 'undeployed', readonly string[]>> & {
   readonly status: LinesReport['status']
+  /** The kustomizations that it adds to directories whose deployer took every file. */
+  readonly newListings: readonly string[]
+  /** The kustomizations of the bases and components that lose a default deny. */
+  readonly basesWithoutDeny: readonly string[]
   readonly clusters: readonly ClusterImport[]
 }
 

@@ -35,6 +35,7 @@ export function layOutImport(result: ImportResult, layout: ImportLayout): readon
     ...clusters.flatMap((cluster) => [...separator, ...layOutCluster(cluster, result, layout)]),
     ...separator,
     ...layOutFiles(result, layout),
+    ...field('Later', wordLaterEffects(result)),
     ...field(
       'Left out',
       undeployed.length === 0
@@ -152,6 +153,25 @@ function layOutFiles({ created, edited, deleted }: ImportResult, { isDryRun }: I
     ...field('Created', created.length === 0 ? [] : [counted(created.length, 'file')]),
     ...field('Edited', firstLines(edited, 5)),
     ...field('Deleted', firstLines(deleted, 5)),
+  ]
+}
+
+/** Today's deployers render what they did, but a later manifest or application can fare differently. */
+function wordLaterEffects({ newListings, basesWithoutDeny }: ImportResult): readonly string[] {
+  return [
+    ...firstLines(
+      newListings.map(
+        (path) => `${path} is new. A manifest that you add beside it is deployed only if you list it there.`,
+      ),
+      maxListed,
+    ),
+    ...firstLines(
+      basesWithoutDeny.map(
+        (path) =>
+          `${path} loses its default deny. A new application or overlay that includes it is open until you close it with portolan policy review.`,
+      ),
+      maxListed,
+    ),
   ]
 }
 

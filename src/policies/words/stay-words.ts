@@ -28,6 +28,8 @@ export function wordStayReason(reason: StayReason, namespace: string): string {
       return 'it is a hook, which exists only during a deployment. Keep it.'
     case 'patched':
       return 'a patch changes it. Put the result into a policy of the overlay, delete the patch, and import again.'
+    case 'patched-elsewhere':
+      return `a patch of ${joinWithLimit(reason.users, 3)} changes or deletes it, and would fail without it. Move the policy to the overlays that need it, delete the patch, and import again.`
     case 'duplicate':
       return `${reason.place} defines it too. Delete one of them, and import again.`
     case 'no-namespace':

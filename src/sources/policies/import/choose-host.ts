@@ -69,17 +69,25 @@ function homeAt(folder: string, kustomization: string | undefined, slot: Slot): 
   return { directory: join(folder, 'x').slice(0, -1), kustomization, affixes: affixesOf(slot) }
 }
 
-/** Returns the nearest directory of the policy's deployer whose contents go only to this namespace of this cluster. */
+/**
+ * Returns the nearest directory of the policy's deployer whose contents go only to this namespace of this cluster.
+ * A base outside the deployer's own directory comes last, because another cluster can start to use it.
+ */
 function findListing(repository: GroupedRepository, use: PolicyUse, namespace: string): Slot | undefined {
   const { piece, traced } = use
-  return chainOf(traced.slot).find((slot) => {
-    if (slot.kind === 'component' || !isExclusive(repository, slot, use.entry)) return false
-    if (isWithin(repository.directory, slot.directory))
-      return (slot.namespace ?? namespace) === namespace || use.entry === undefined
-    const hidesOthers = piece.slots.some((other) => other !== slot && isWithin(slot.directory, other.directory))
-    if (slot.kind === 'plain' && (searchesPlainFiles(piece) || hidesOthers)) return false
-    return (slot.namespace ?? namespace) === namespace && !hasPartialSource(repository, piece)
-  })
+  const chain = chainOf(traced.slot)
+  const isBase = ({ directory }: Slot): boolean =>
+    !isWithin(repository.directory, directory) && !isWithin(chain.at(-1)?.directory ?? directory, directory)
+  return chain
+    .toSorted((a, b) => Number(isBase(a)) - Number(isBase(b)))
+    .find((slot) => {
+      if (slot.kind === 'component' || !isExclusive(repository, slot, use.entry)) return false
+      if (isWithin(repository.directory, slot.directory))
+        return (slot.namespace ?? namespace) === namespace || use.entry === undefined
+      const hidesOthers = piece.slots.some((other) => other !== slot && isWithin(slot.directory, other.directory))
+      if (slot.kind === 'plain' && (searchesPlainFiles(piece) || hidesOthers)) return false
+      return (slot.namespace ?? namespace) === namespace && !hasPartialSource(repository, piece)
+    })
 }
 
 function hasPartialSource(repository: GroupedRepository, piece: Piece): boolean {

@@ -2,15 +2,16 @@
 
 import { existsSync } from 'node:fs'
 import { compareText } from '#base/text'
-import { deletedFile, namespaceOf } from '#policies/files/policy-manifest'
+import { deletedFile, namespaceOf, selectsAllPods } from '#policies/files/policy-manifest'
 import type { ClusterImport, ImportResult } from '#policies/review/import-result'
 import { hasStoredLines } from '#policies/store/workspace'
-import { relative } from '#system/paths'
+import { join, relative } from '#system/paths'
 import type { ApplyFlags } from '../../apply/apply-command'
 import { withExports } from '../../apply/apply-directories'
 import { type DeploymentRoute, nextCommands } from '../../apply/next-commands'
 import { isWithin } from '../../repository/boundary'
 import { entriesOfCluster } from '../cluster/cluster-entries'
+import { kustomizationName } from '../cluster/generated-kustomization'
 import { piecesIn } from '../group-pieces'
 import { keyOfPiece } from '../lineage'
 import { type ImportedCluster, importedBy } from './draft-import'
@@ -22,6 +23,7 @@ export function describeResult(
 ): ImportResult {
   const paths = [...edits.keys()].sort(compareText)
   const written = paths.filter((path) => edits.get(path) !== deletedFile)
+  const listings = clusters.flatMap(({ hosts }) => [...hosts.values()].flatMap(({ listing }) => listing ?? []))
   const statuses = clusters.map(({ report }) => report.status)
   const isIdle = clusters.every(({ report }) => report.imported.length === 0)
   return {
@@ -31,7 +33,25 @@ export function describeResult(
     edited: written.filter((path) => existsSync(path)),
     deleted: paths.filter((path) => !written.includes(path)),
     undeployed,
+    newListings: distinctPaths(
+      listings.flatMap((slot) => (slot.kustomization ? [] : join(slot.directory, kustomizationName))),
+    ).filter((path) => edits.has(path)),
+    basesWithoutDeny: distinctPaths(clusters.flatMap(basesWithDefaultDeny)).filter(
+      (path) => edits.get(path) !== deletedFile && !listings.some(({ kustomization }) => kustomization === path),
+    ),
   }
+}
+
+const distinctPaths = (paths: readonly string[]): readonly string[] => [...new Set(paths)].sort(compareText)
+
+/** Returns the kustomizations of the bases and components from which the import takes a default deny. */
+function basesWithDefaultDeny(cluster: ImportedCluster): readonly string[] {
+  return importedBy(cluster).flatMap(({ manifest, use }) => {
+    const { parent, directory, kustomization } = use?.traced.slot ?? {}
+    if (parent === undefined || directory === undefined || !selectsAllPods(manifest)) return []
+    const folder = cluster.hosts.get(namespaceOf(manifest) ?? '')?.folder ?? directory
+    return isWithin(directory, folder) ? [] : (kustomization ?? [])
+  })
 }
 
 function describeCluster(cluster: ImportedCluster, flags: ApplyFlags): ClusterImport {

@@ -105,7 +105,7 @@ export function findInvalidField(policy: RawObject): string | undefined {
 
 /** A patch that names the policy would fail or be idle without it. One that changes its rules would be lost. */
 function isPatched(
-  { textOf }: GroupedRepository,
+  repository: GroupedRepository,
   piece: Piece,
   traced: TracedPolicy & { readonly source: RawObject },
 ): boolean {
@@ -117,7 +117,11 @@ function isPatched(
     ...recordsIn(labels).map(({ pairs }) => pairs),
   ])
   const keys = new Set(added.flatMap((pairs) => Object.keys(recordOf(pairs))))
-  if (contentWithout(source, keys) !== contentWithout(object, keys)) return true
+  return contentWithout(source, keys) !== contentWithout(object, keys) || isNamedByPatch(repository, piece, source)
+}
+
+export function isNamedByPatch({ textOf }: GroupedRepository, piece: Piece, source: RawObject): boolean {
+  const overlays = piece.by?.overlays ?? []
   const patches = [
     ...piece.slots.flatMap((one) => patchesOf(one, textOf)),
     ...overlays.flatMap((overlay) => overlay.patches.map((patch) => JSON.stringify(patch))),

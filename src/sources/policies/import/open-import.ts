@@ -18,6 +18,7 @@ import { type ChosenCluster, chooseClusters, type ImportReading, isNamedBy, open
 import { findHostObstacle } from './choose-host'
 import { type FileUse, importCommand, pathsOfEntry, usesOfFiles } from './entry-paths'
 import { type HandwrittenPolicy, handwrittenInFiles, keyOfSource, type PolicyUse } from './find-handwritten'
+import { isNamedByPatch } from './find-obstacle'
 import { withSharers, wraps } from './group-entries'
 import { type ImportWorkspace, openWorkspace } from './open-workspace'
 
@@ -136,6 +137,9 @@ function findSharers(
   if (undeclared.length === 0) return undefined
   const pathsOf = (entries: readonly EntryPoint[]): readonly string[] =>
     entries.flatMap((entry) => pathsOfEntry(repository, entry))
+  const source = policy.use?.traced.source
+  const patching = uses.find(({ piece }) => source !== undefined && isNamedByPatch(repository, piece, source))
+  if (patching !== undefined) return { kind: 'patched-elsewhere', users: pathsOf([patching.entry]) }
   const own = policy.use?.entry === undefined ? [] : [policy.use.entry]
   const paths = pathsOf(withSharers(repository, [...own, ...undeclared]))
   return { kind: 'shared', users: pathsOf(undeclared), command: importCommand(paths, namespaces) }
