@@ -226,11 +226,14 @@ describe('another policy', () => {
     expect(await apply()).toMatchObject(verdict(0, 'OK'))
   })
 
-  test('that an import has left fails once a removed call still passes through it', async () => {
+  test('that an earlier import has left fails once a removed call still passes through it', async () => {
     const { apply, create, policy, policies } = await mill(null)
     writeFileSync(join(policies, 'handwritten.yaml'), sample('handwritten.yaml'))
     create(sample('handwritten.yaml'))
     await policy('import policies')
+    // An import of 0.14.0 did not list the policies that it had replaced.
+    const marker = join(policies, 'portolan-cluster.txt')
+    writeFileSync(marker, readFileSync(marker, 'utf8').replaceAll(/^replaced .*\n/gm, ''))
     expect(await apply()).toMatchObject(verdict(0, 'OK'))
     await policy('remove mill/report mill/silo:5432 policies')
     expect(await apply()).toMatchObject(verdict(1, 'DIFFERS', 'mill/silo admits'))
