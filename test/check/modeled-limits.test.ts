@@ -98,3 +98,17 @@ test.each([
   const question = parseQuestion(context, { source: 'store/till', to: 'stock-0.stock:7000' })
   expect(answerQuestion(context, question).answer.status).toBe(status)
 })
+
+test('a call that only a rule for its ClusterIP is meant for has its own cause and fix, beside blocked DNS', () => {
+  const egress = [{ to: [{ ipBlock: { cidr: '10.43.2.5/32' } }], ports: [{ port: stock.port }] }]
+  const context = contextOf([
+    ...entranceCluster({ platform: 'Calico with iptables', address: '10.43.2.5:7000' }),
+    networkPolicy(till, { policyTypes: ['Egress'], egress }),
+  ])
+  const { findings } = runWithProgress(checkCluster(context))
+  expect(findings.map(({ code }) => code)).toContain('policy.dns-blocked')
+  expect(findings.find(({ code }) => code === 'check.dependency-blocked')).toMatchObject({
+    message: expect.stringContaining('The rule for 10.43.2.5/32 cannot match'),
+    hint: expect.stringMatching(/allow egress to .*store\/stock/),
+  })
+})

@@ -48,7 +48,7 @@ const rules = {
 
 type Platform = keyof typeof platforms
 
-function contextOf(platform: Platform, { spec, ingress, hostPort }: Entrance, policies: readonly object[]) {
+function contextOf(platform: Platform | undefined, { spec, ingress, hostPort }: Entrance, policies: readonly object[]) {
   const args = ['/nginx-ingress-controller', '--controller-class=k8s.io/ingress-nginx']
   const container = { name: 'main', image: 'controller:1', args, ports: [{ containerPort: 8080, hostPort }] }
   const ports = [{ name: 'http', port: 80, targetPort: 8080, nodePort: 31080 }]
@@ -59,7 +59,7 @@ function contextOf(platform: Platform, { spec, ingress, hostPort }: Entrance, po
   const items = [
     ...[1, 2, 3].map((index) => node(`n${index}`, index)),
     ...['kube-system', 'store', 'edge'].map((name) => object('v1', 'Namespace', name, {})),
-    ...platforms[platform],
+    ...(platform ? platforms[platform] : []),
     ...deployment(coreDns),
     ...deployment(till),
     ...deployment(proxy, { spec: { containers: [container] } }).slice(0, 2),
@@ -178,5 +178,30 @@ describe('a controller with ports for HTTP and HTTPS', () => {
 
   test('has an error if it admits neither', () => {
     expect(severityOfCheck(admitting(9090))).toBe('error')
+  })
+})
+
+describe('a load balancer in an input that shows no datapath', () => {
+  const admitting = (rule: keyof typeof rules) => contextOf(undefined, entrances['a load balancer'], rules[rule])
+
+  test('explain names the datapath on which some nodes work', () => {
+    const { message } = explain(admitting('every namespace')).causes[0]?.finding ?? {}
+    expect(message).toMatch(/works if it enters at n2\. That assumes kube-proxy.*also fails under Cilium/)
+  })
+
+  test('the fix for an admitted visitor is to keep its address', () => {
+    const { message, hint } = explain(admitting('an office'), '81.2.69.5').causes[0]?.finding ?? {}
+    expect(message).toContain('A node replaces the source')
+    expect(hint).toMatch(/^set externalTrafficPolicy: Local/)
+  })
+
+  test.each([
+    ['an office', '81.2.69.5', 'failed', '(see --datapath)'],
+    ['the nodes', outsideClient, 'ok', 'With --datapath iptables the verdict is allowed'],
+  ] as const)('path predicts the verdict of iptables with a rule for %s', (rule, source, status, note) => {
+    const request = { source, to: '203.0.113.200:80' }
+    const ofIptables = contextOf('the AWS VPC CNI', entrances['a load balancer'], rules[rule])
+    expect(queryPath(ofIptables, request).status).toBe(status)
+    expect(JSON.stringify(queryPath(admitting(rule), request).result.coverage)).toContain(note)
   })
 })

@@ -1,6 +1,7 @@
 /** Evaluates the policies and the mesh for some sources and one backend. */
 
 import { type Family, parseIp } from '#base/ip'
+import { capitalize } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { redirectedCallOf } from '#diagnosis/context/entrances/local-redirect'
 import { addressDoubtCode, hasOtherForm } from '#diagnosis/context/platform/address-rules'
@@ -15,6 +16,7 @@ import { seenDestination } from '#network/policy/evaluate/hops'
 import type { PolicyResult } from '#network/policy/evaluate/result'
 import { describePod, type Pod } from '#objects/model/pod'
 import { isHeadless, type Protocol } from '#objects/model/service'
+import { clusterIpRuleOf } from './cluster-ip-rule'
 import type { Access } from './dependency'
 import { describeWorkloadOf, podSetOfPod } from './pod-sets'
 
@@ -90,12 +92,17 @@ export function accessOfAny(
   const named = (text: string): string =>
     [source, target].reduce((own, end) => withWorkloadName(context, own, end), text)
   const unlearned = because.find(({ code }) => code === 'cilium.names-not-learned')?.object
+  const isUnmatched = direction === 'egress' && !first.isTranslated && first.egress.rules.length === 0
+  const clusterIpRule =
+    isUnmatched && because[0].code !== 'mesh.denied' ? clusterIpRuleOf(context, first.connection) : undefined
+  const reason = named((first.isTranslated ? because[0] : (because.at(-1) ?? because[0])).sentence)
   return {
     kind: 'denied',
     direction,
     connection: first.connection,
     policy: because.findLast(({ object }) => object !== undefined)?.object,
-    reason: named((first.isTranslated ? because[0] : (because.at(-1) ?? because[0])).sentence),
+    reason: clusterIpRule ? `${reason}. ${capitalize(clusterIpRule.sentence)}` : reason,
+    ...(clusterIpRule && { clusterIpRule: { object: clusterIpRule.object, path: clusterIpRule.path } }),
     fix: changes[0] && named(because[0].code === 'mesh.denied' ? changes[0] : withLabels(changes[0], peer)),
     ...(closestRule && because[0].code !== 'mesh.denied' && { closestRule }),
     ...(because[0].code === 'mesh.denied' && { mesh: true }),

@@ -80,6 +80,8 @@ export type Denial = {
   /** Set if the connection opens, and Cilium's proxy responds to the request with 403. */
   readonly isOfRequest?: true
   readonly closestRule?: ClosestRule | undefined
+  /** A rule that has the ClusterIP of the Service, which the policies do not see. */
+  readonly clusterIpRule?: { readonly object: ObjectRef; readonly path: string }
   /** A rule is meant for the name, and Cilium stores its addresses under a longer one. */
   readonly isOfAutopath?: true
   /** Set if a DNS proxy refuses the name. */

@@ -105,11 +105,7 @@ export function describeOutcome(resolution: Resolution, fault: DependencyFault):
         code: client.kind === 'proxy' ? 'route.request-denied' : 'check.dependency-blocked',
         message: fault.closestRule ? `${fault.reason}. ${capitalize(fault.closestRule.sentence)}` : fault.reason,
         hint: fault.closestRule?.fix ?? fault.fix ?? 'allow the connection',
-        // One policy that blocks egress is one cause, however many destinations it blocks.
-        cause:
-          fault.direction === 'egress' && fault.policy
-            ? { kind: 'field', object: fault.policy, path: 'egress' }
-            : { kind: 'denied', service: name },
+        cause: causeOfDenial(fault) ?? { kind: 'denied', service: name },
       }
     case 'not-forwarded':
       return {
@@ -138,6 +134,12 @@ export function describeOutcome(resolution: Resolution, fault: DependencyFault):
         cause: { kind: 'no-backends', service: name },
       }
   }
+}
+
+/** One policy that blocks egress is one cause, however many destinations it blocks. A mistaken rule needs its own fix. */
+function causeOfDenial({ direction, policy, clusterIpRule }: Denial): Cause | undefined {
+  if (clusterIpRule !== undefined) return { kind: 'field', ...clusterIpRule }
+  return direction === 'egress' && policy ? { kind: 'field', object: policy, path: 'egress' } : undefined
 }
 
 /** A blocked DNS query has the cause of the denial, and the code of a name that does not resolve. */

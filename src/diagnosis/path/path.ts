@@ -77,21 +77,22 @@ export function queryPath(given: Context, request: PathRequest): PathReport {
       ...(about !== undefined && { about }),
     }),
   )
-  const follow = (own: PathQuery): PacketPath =>
-    followWorstEntry(context, own, (one) => followWithIpvs(context, pathFinder, one))
-  const meshed = followWithMesh(context, question, follow, http)
-  const served = withRequestRules(context, question, withPlatformAddress(context, question, meshed.path, named), http)
-  const traced = withAddressDoubt(context.cluster, question, dropForStrayPod(context, served), {
-    target: to,
-    isRouted: to !== request.to,
-  })
+  const traceWith = (finder: PathFinder, query: PathQuery): ReturnType<typeof followWithMesh> => {
+    const follow = (own: PathQuery): PacketPath =>
+      followWorstEntry(context, own, (one) => followWithIpvs(context, finder, one))
+    const meshed = followWithMesh(context, query, follow, http)
+    const served = withRequestRules(context, query, withPlatformAddress(context, query, meshed.path, named), http)
+    const called = { target: to, isRouted: to !== request.to }
+    return { ...meshed, path: withAddressDoubt(context.cluster, query, dropForStrayPod(context, served), called) }
+  }
+  const { path: traced, notes: meshNotes } = traceWith(pathFinder, question)
   const { walk, gaps } = applyGapsToPath(context, question, withDoubtedFailure(traced, 'coverage.gap', doubt))
   const findings = [...pathFinder.findings, ...walk.findings, ...reportUnreachedBackend(walk, backend)]
   return {
     result: {
       ...pathJson(walk),
       coverage: coverageOf(context, gaps, [
-        ...noteDatapath(context, question, traced),
+        ...noteDatapath(context, traced, (finder) => traceWith(finder, { ...question, isReplyWanted: false }).path),
         ...pathNotes(context, question, traced, request),
         ...noteGatewayReply(context, question, walk),
       ]),
@@ -101,12 +102,16 @@ export function queryPath(given: Context, request: PathRequest): PathReport {
     question,
     http,
     walk,
-    notes: [...(note === undefined ? [] : [note]), ...meshed.notes, ...notes],
+    notes: [...(note === undefined ? [] : [note]), ...meshNotes, ...notes],
     names: pathFinder.names,
   }
 }
 
-function noteDatapath(context: Context, question: PathQuery, { request }: PacketPath): readonly string[] {
+function noteDatapath(
+  context: Context,
+  { request }: PacketPath,
+  traceWith: (finder: PathFinder) => PacketPath,
+): readonly string[] {
   const { datapath, kubeProxyMode } = context.environment
   if (datapathTable[datapath.value].usesKubeProxy && modeledProxyMode[kubeProxyMode.value] !== kubeProxyMode.value) {
     if (request.steps.some(({ at }) => context.rules.some(({ node, isIpvs }) => isIpvs && node === at.node))) return []
@@ -114,7 +119,7 @@ function noteDatapath(context: Context, question: PathQuery, { request }: Packet
   }
   if (datapath.source !== 'default') return []
   const assumption = 'the Cilium datapath, because the input shows neither Cilium nor kube-proxy'
-  const { verdict } = datapathTable.iptables.pathFinder(context, {}).walk({ ...question, isReplyWanted: false }).request
+  const { verdict } = traceWith(datapathTable.iptables.pathFinder(context, {})).request
   if (statusOf([verdict]) === statusOf([request.verdict])) return [`${assumption} (see --datapath)`]
   return [`${assumption}. With --datapath iptables the verdict is ${verdict.kind}`]
 }

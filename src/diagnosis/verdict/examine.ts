@@ -45,10 +45,11 @@ export function examine(assessment: Assessment, question: Question): Examined {
   const front = url?.front && verdictOf(assessment, url.front, true)
   const entry = url && entryVerdictOf(assessment, url.match, url.request, front)
   const atEntry = [...outboundCauses(assessment, url), ...(entry?.causes ?? []), ...loopCauses(url)]
-  if (![...atEntry, ...asked].some(({ status }) => status === 'failed'))
+  const isStoppedAtEntry = atEntry.some(({ stage, status }) => stage !== 'route' && status === 'failed')
+  const ofVisitor = isStoppedAtEntry ? [] : visitorCauses(assessment, question)
+  atEntry.push(...ofVisitor)
+  if (ofVisitor.length === 0 && ![...atEntry, ...asked].some(({ status }) => status === 'failed'))
     atEntry.push(...inboundCauses(assessment, question))
-  if (!atEntry.some(({ stage, status }) => stage !== 'route' && status === 'failed'))
-    atEntry.push(...visitorCauses(assessment, question))
   // The backends of a rule that may not take the request decide nothing.
   const isRouted = !atEntry.some(({ stage, status }) => stage === 'route' && status === 'unknown')
   const onPath: readonly Placed[] = [
@@ -119,6 +120,9 @@ function inboundCauses(assessment: Assessment, { packet, url, asked }: Question)
       hint,
     }),
   ]
+  // The trace would assume one datapath, and the policy stage has compared both.
+  const isAssumed = assessment.context.environment.datapath.source === 'default'
+  if (isAssumed && asked[0]?.dependency.entrance !== undefined && asked[0].policyDoubt !== undefined) return []
   const trace = traceOf(assessment, packet)
   if (trace?.status !== 'failed') return []
   // A policy that stops only some backends is already a warning, and the share depends on where their pods run.

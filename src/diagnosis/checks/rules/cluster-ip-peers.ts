@@ -1,10 +1,10 @@
 /** Reports an egress rule for the ClusterIP of a Service that its pods still cannot call. Most plugins see only the backend. */
 
 import { printRef } from '#base/finding'
-import { parseIp, printIp } from '#base/ip'
-import { addressBitsOf, containsIp, containsPrefix, type Prefix, parsePrefixOrIp, printPrefix } from '#base/prefix'
-import { type Context, memoizePerObjects } from '#diagnosis/context/context'
+import { type Prefix, printPrefix } from '#base/prefix'
+import type { Context } from '#diagnosis/context/context'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
+import { hasServicePort, servicesInRangeOf } from '#diagnosis/dependencies/cluster-ip-rule'
 import { askedBy } from '#diagnosis/dependencies/parse-client'
 import { describeWorkloadOf, podSetOfPod } from '#diagnosis/dependencies/pod-sets'
 import { resolveDependency } from '#diagnosis/dependencies/resolve-dependency'
@@ -51,34 +51,13 @@ type ServiceCall = { readonly service: Service; readonly port: ServicePort }
 
 const maxCalls = 5
 
-/** A range with other addresses than ClusterIPs has a purpose of its own. */
-const servicesInRangeOf = memoizePerObjects(({ cluster, environment }) => {
-  const cidrs = environment.serviceCidrs.value.flatMap((text) => parsePrefixOrIp(text) ?? [])
-  const addressed = [...cluster.services.values()]
-    .filter(({ meta }) => !meta.assumed.includes('spec.clusterIP'))
-    .flatMap((service) => service.clusterIPs.flatMap((text) => parseIp(text) ?? []).map((ip) => ({ ip, service })))
-  const byAddress = new Map(addressed.map(({ ip, service }) => [printIp(ip), service]))
-  return (range: Prefix): readonly Service[] => {
-    if (range.length === addressBitsOf(range.ip.family)) return [byAddress.get(printIp(range.ip)) ?? []].flat()
-    if (!cidrs.some((cidr) => containsPrefix(cidr, range))) return []
-    return addressed.flatMap(({ ip, service }) => (containsIp(range, ip) ? service : []))
-  }
-})
-
 /** The rule for DNS has its own finding. */
-function callsInRange(context: Context, range: Prefix, { ports }: PolicyRule): readonly ServiceCall[] {
-  const isAllowed = ({ port, protocol }: ServicePort): boolean =>
-    ports === 'any' ||
-    ports.some(
-      (one) =>
-        one.kind === 'range' &&
-        (one.protocol ?? protocol) === protocol &&
-        one.range.from <= port &&
-        port <= one.range.to,
-    )
+function callsInRange(context: Context, range: Prefix, rule: PolicyRule): readonly ServiceCall[] {
   return servicesInRangeOf(context)(range)
     .flatMap((service) =>
-      service.ports.filter((port) => port.port !== dnsPort && isAllowed(port)).map((port) => ({ service, port })),
+      service.ports
+        .filter((port) => port.port !== dnsPort && hasServicePort(rule, port))
+        .map((port) => ({ service, port })),
     )
     .slice(0, maxCalls)
 }

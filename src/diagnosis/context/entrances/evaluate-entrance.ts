@@ -27,10 +27,21 @@ export function evaluateThroughEntrance(context: Context, call: Call, evaluate: 
   const [first, second] = [...groupBy(evaluated, ({ ends }) => ends.datapath).values()].map((own) =>
     withMasqueradeDoubt(context, own, all),
   )
-  if (first === undefined || second === undefined || first.allowed === second.allowed) return first ?? evaluate(call)
+  if (first === undefined || second === undefined) return first ?? evaluate(call)
+  if (first.allowed === second.allowed) return first.allowed === false ? withAssumedDatapath(first, second) : first
   const sentence = `the policies see other addresses under kube-proxy than under Cilium when a client calls ${printEntrance(call.entrance)}, and the input shows neither`
   const worse = first.allowed === true ? second : first
   return withUnknown(worse, worse.egress.decision === 'allowed' ? 'ingress' : 'egress', sentence)
+}
+
+/** Both datapaths deny the call, but the source that the policies see and the failing nodes can differ. */
+function withAssumedDatapath(ofKubeProxy: PolicyResult, ofCilium: PolicyResult): PolicyResult {
+  const direction = ofKubeProxy.egress.decision === 'denied' ? 'egress' : 'ingress'
+  const denial = ofKubeProxy[direction]
+  if (denial.because[0].sentence === ofCilium[direction].because[0].sentence) return ofKubeProxy
+  const assumption =
+    'that assumes kube-proxy, because the input does not show the datapath. The call also fails under Cilium, which portolan path assumes'
+  return { ...ofKubeProxy, [direction]: withSentence(denial, assumption) }
 }
 
 /** Returns one result for each datapath, entry node and backend that is like `call.target`. */
