@@ -141,6 +141,13 @@ describe('a load balancer without an IP address', () => {
   const ofNetwork = networkPolicy(proxy, { ingress: [{ from: [block('81.2.69.0/24'), block('172.20.0.0/16')] }] })
   const policies = { ...rules, 'an office and the network': [ofNetwork] }
 
+  test('is closed to a visitor outside its source ranges', () => {
+    const spec = { type: 'LoadBalancer', loadBalancerSourceRanges: ['81.2.69.0/24'] }
+    const entrance = { spec, ingress: { hostname: 'lb.example.net' }, addresses: [] }
+    const context = contextOf('Calico with iptables', entrance, [])
+    expect(['8.8.8.8', '81.2.69.5'].map((source) => explain(context, source).status)).toEqual(['failed', 'ok'])
+  })
+
   // The statuses are those for any visitor, for a stranger and for the office.
   test.each([
     ['Local', 'every address', 'ok ok ok', undefined],

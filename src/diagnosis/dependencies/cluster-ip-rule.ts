@@ -13,7 +13,7 @@ import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { PolicyRule } from '#network/policy/rules/policy-rule'
 import type { Service } from '#objects/model/service'
 
-export type ClusterIpRule = { readonly object: ObjectRef; readonly path: string; readonly sentence: string }
+type ClusterIpRule = { readonly object: ObjectRef; readonly path: string; readonly sentence: string }
 
 /** Returns the rule that would allow a call if the client's policies saw the address that it calls. */
 export function clusterIpRuleOf(context: Context, connection: EndpointConnection): ClusterIpRule | undefined {

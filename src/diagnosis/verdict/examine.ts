@@ -2,6 +2,7 @@
 
 import { undefinedOnFailure } from '#base/failure'
 import { parseIp } from '#base/ip'
+import { isAddressInCidrs } from '#base/prefix'
 import { isGap } from '#diagnosis/checks/check-cluster'
 import { placeOf } from '#diagnosis/checks/fault'
 import { doubtOfDenials } from '#diagnosis/checks/scope'
@@ -11,7 +12,7 @@ import { deniedBackends } from '#diagnosis/dependencies/stages/policy'
 import { accessOfVisitors } from '#diagnosis/dependencies/visitor-access'
 import { type PathReport, type PathRequest, queryPath } from '#diagnosis/path/path'
 import { isServedByNodeProxy } from '#objects/model/node-proxy'
-import { isExposed } from '#objects/model/service'
+import { isExposed, type Service } from '#objects/model/service'
 import type { Assessment } from './assessment'
 import { type Downstream, downstreamOf } from './chain'
 import { withMisdirectedCalls } from './misdirected-calls'
@@ -92,10 +93,9 @@ function outboundCauses(assessment: Assessment, url: Question['url']): readonly 
 /** A request from outside must first pass the policies of the proxy. */
 function visitorCauses({ context }: Assessment, { url, packet }: Question): readonly VerdictCause[] {
   const entry = url?.outbound === undefined ? url?.match.entry : undefined
-  const visitor = packet && parseIp(isInternet(packet.source) ? internetAddresses.client[0] : packet.source)
   if (url === undefined || entry === undefined) return []
   const { port } = url.request
-  const access = accessOfVisitors(context, entry, port, visitor)
+  const access = accessOfVisitors(context, entry, port, packet && parseIp(sourceOf(packet)))
   if (access === undefined) return []
   const { kind, reason, fix } = access
   const text = { message: reason, ...(fix && { hint: fix }) }
@@ -120,6 +120,14 @@ function inboundCauses(assessment: Assessment, { packet, url, asked }: Question)
       hint,
     }),
   ]
+  const isToBalancer = url
+    ? service.ports.some(({ port }) => port === url.request.port)
+    : !asked[0]?.dependency.entrance
+  if (isToBalancer && isOutsideUntracedRanges(service, sourceOf(packet)))
+    return failure(
+      `${packet.source} is in none of its loadBalancerSourceRanges`,
+      'add the client’s address to loadBalancerSourceRanges',
+    )
   // The trace would assume one datapath, and the policy stage has compared both.
   const isAssumed = assessment.context.environment.datapath.source === 'default'
   if (isAssumed && asked[0]?.dependency.entrance !== undefined && asked[0].policyDoubt !== undefined) return []
@@ -137,6 +145,19 @@ function inboundCauses(assessment: Assessment, { packet, url, asked }: Question)
         'it has only a ClusterIP, which is for clients in the cluster',
         'expose it with a route, a load balancer or a node port',
       )
+}
+
+function sourceOf({ source }: PathRequest): string {
+  return isInternet(source) ? internetAddresses.client[0] : source
+}
+
+/** A load balancer without an IP address enforces the source ranges itself, and no trace passes it. */
+function isOutsideUntracedRanges(service: Service, source: string): boolean {
+  const { type, loadBalancerIngress, loadBalancerSourceRanges: ranges, externalIPs, meta } = service
+  const hasAddress = externalIPs.length > 0 || loadBalancerIngress.some(({ ip }) => ip !== undefined)
+  const areDenied = meta.annotations['service.cilium.io/src-ranges-policy']?.toLowerCase() === 'deny'
+  if (type !== 'LoadBalancer' || hasAddress || areDenied || ranges.length === 0) return false
+  return parseIp(source) !== undefined && !isAddressInCidrs(source, ranges)
 }
 
 /** The input does not show at which address an external client calls the Service, and a node can replace the client's own. */
