@@ -46,6 +46,16 @@ export const Decision = Type.Object(
   { additionalProperties: false },
 )
 
+export const causeFields = {
+  message: Type.String(),
+  again: Type.Optional(
+    Type.Object(
+      { saw: Decision.properties.saw, sawLines: Decision.properties.sawLines },
+      { description: 'Set if the decision holds with these fields. It then overrides the lines that message quotes.' },
+    ),
+  ),
+}
+
 const RequestedDecision = Type.Object(
   {
     ...Decision.properties,
@@ -295,7 +305,7 @@ export const ReviewScreenRecord = Type.Object({
       {
         round: Type.Integer(),
         index: Type.Integer(),
-        message: Type.String(),
+        ...causeFields,
         uncompiled: Type.Optional(
           Type.Array(Type.String(), { description: 'Set if the files need policy compile. Repeat the decision then.' }),
         ),

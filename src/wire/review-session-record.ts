@@ -1,6 +1,6 @@
 /** The messages with which a tab changes the session that the server of `--web` or of a recording keeps. */
 import Type, { type Static } from 'typebox'
-import { action, connectionFields, Decision, scopeFields } from './cluster-review-record'
+import { action, causeFields, connectionFields, Decision, scopeFields } from './cluster-review-record'
 import { nullableText } from './schema-parts'
 
 const madeFields = {
@@ -12,8 +12,6 @@ const madeFields = {
   isException: Type.Optional(Type.Boolean()),
   round: Type.Integer({ minimum: 0 }),
 }
-
-const causeFields = { message: Type.String() }
 
 const savedAnswers = Type.Array(
   Type.Object({

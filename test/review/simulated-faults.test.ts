@@ -414,7 +414,9 @@ test.each(['calico', 'cilium'] as const)('on %s, a denied address is left out of
 test('--ask names the denial that it conflicts with', async () => {
   const { shop, addressId } = await withOutsideCalls('calico')
   await shop.decide('--deny', addressId)
-  expect(await shop.decide('--ask', addressId)).toContain(`--ask ${addressId} conflicts with "deny ${addressId}"`)
+  expect(await shop.decide('--ask', addressId)).toMatch(
+    new RegExp(`--ask ${addressId} conflicts with "deny \\S+ -> \\S+:\\d+"`),
+  )
 })
 
 test('answering a wait with the internet does not repeat an existing rule for the internet', async () => {

@@ -68,7 +68,7 @@ export function createSessionKeeper(store: AnswerStore, files?: FollowedFiles): 
     const refused = session.refused.map(({ decision, ...refusal }) => ({ ...decision, refusal }))
     const own = [...session.decisions, ...refused].map((decision) => ({ ...decision, scope }))
     const places = new Set(own.map(placeOf))
-    const unfit = session.unfit.flatMap(({ decisions }) => decisions.map((judged) => judged.saved))
+    const unfit = session.unfit.flatMap(({ decisions }) => decisions.map(savedOfUnfit))
     const answers = [...unfit.filter((answer) => !places.has(placeOf(answer))), ...own]
     saveProblem = store.change(withoutEqual(answers, saved), withoutEqual(saved, answers), progressOf(session))
     if (saveProblem === undefined) saved = answers
@@ -144,6 +144,12 @@ export function createSessionKeeper(store: AnswerStore, files?: FollowedFiles): 
       save()
     },
   }
+}
+
+/** The question about a contradiction replaces the refusal, so the answer is resumed once the files permit it. */
+function savedOfUnfit({ saved, fit }: JudgedAnswer): SavedAnswer {
+  const { refusal: _, ...answer } = saved
+  return fit.kind === 'contradicted' ? answer : saved
 }
 
 function refusedOf({ saved: { refusal: _, ...decision }, fit }: JudgedAnswer): readonly RefusedDecision[] {

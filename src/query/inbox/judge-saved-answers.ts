@@ -48,6 +48,8 @@ export type JudgedAnswer = {
   readonly fit: AnswerFit
   /** Set if it is about one connection. */
   readonly title?: string | undefined
+  /** Set if a denial has ended its question. No saved answer lifts that denial. */
+  readonly isOutranked?: boolean
 }
 
 /** Returns the review with these rounds of answers, and throws a `QueryError` if it refuses one. */
@@ -108,7 +110,9 @@ function judgeItem(review: ClusterReview, scope: string, saved: SavedAnswer): Ju
   const isUnchanged = digest === saw.digest || hasReleasedDigest(review, saved, saw)
   const need = needOfId(review.outcome.assessment, saved.id)
   const title = need && needTitle(need)
-  return { saved, renewed, title, fit: isUnchanged ? { kind: 'fits' } : whyUnfit(review, scope, saved, saw.id) }
+  const fit: AnswerFit = isUnchanged ? { kind: 'fits' } : whyUnfit(review, scope, saved, saw.id)
+  const isOutranked = digest === undefined && fit.kind === 'contradicted' && fit.inFiles === 'deny'
+  return { saved, renewed, title, fit, isOutranked }
 }
 
 function whyUnfit(review: ClusterReview, scope: string, saved: SavedAnswer, id: string): AnswerFit {

@@ -2,7 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
-import { messageWithoutFlags } from '#diagnosis/context/query-error'
+import { messageWithoutFlags, type QueryError } from '#diagnosis/context/query-error'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Pattern } from '#policies/patterns/pattern'
 import { editedSince } from '#policies/reconcile/edited-since'
@@ -14,7 +14,7 @@ import type { ClusterReview } from '#policies/review/review-cluster'
 import { titleOfDecision } from '#policies/store/decisions'
 import { digestOf } from '#policies/store/item-id'
 import { choicesOf, type GivenDecision, proveBatch } from '#query/review/given-decisions'
-import { type GivenLines, givenLinesOf, guardUnseenLines } from './seen-lines'
+import { type GivenLines, givenLinesOf, guardUnseenLines, UnseenLines } from './seen-lines'
 
 export type ClosingScope = {
   readonly start?: readonly string[] | undefined
@@ -41,7 +41,11 @@ export type Reviews = readonly [ClusterReview, ...ClusterReview[]]
 /** Applies decisions to the files, or to those of an `earlier` round. It writes nothing, and throws if it refuses one. */
 export type Decide = (choices: Choices & ClosingScope, earlier?: Reviews) => Reviews
 
-export type RefusalCause = { readonly message: string }
+export type RefusalCause = {
+  readonly message: string
+  /** Set if the same answer holds once the user has read the message. It is what that answer has seen then. */
+  readonly again?: Pick<SessionDecision, 'saw' | 'sawLines'> | undefined
+}
 
 export type Refusal = RefusalCause & {
   readonly round: number
@@ -132,26 +136,31 @@ function proveRound(
 ): Proven | Refusal {
   const { scope, givenLines, uncompiled } = earlier
   const digests = digestsOf(earlier.review)
-  const outdated = decisions.findIndex(({ saw }) => saw && (digests.get(saw.id) ?? saw.digest) !== saw.digest)
-  if (outdated >= 0)
-    return {
-      round,
-      index: outdated,
-      message: 'its connections have changed since you decided, so read it again',
-      uncompiled,
-    }
-  const prove = (some: readonly SessionDecision[]): Reviews => decide({ ...choicesOf(some), ...scope }, earlier.reviews)
-  const proof = proveBatch(decisions, guardUnseenLines(givenLines, earlier.review, prove))
-  if (proof.kind === 'refused') {
-    const { decision, error } = proof
-    return {
-      round,
-      index: decisions.indexOf(decision),
-      message: messageWithoutFlags(error),
-      uncompiled: error instanceof CompileNeeded ? error.problems : uncompiled,
-      ...(error instanceof WiderPatternError && { wider: error.wider }),
-    }
+  const asItIsNow = ({ id, digest }: SeenQuestion): SeenQuestion => ({ id, digest: digests.get(id) ?? digest })
+  const prove = guardUnseenLines(givenLines, earlier.review, (some: readonly SessionDecision[]) =>
+    decide({ ...choicesOf(some), ...scope }, earlier.reviews),
+  )
+  const refuse = (decision: SessionDecision, error: QueryError): Refusal => ({
+    round,
+    index: decisions.indexOf(decision),
+    message: messageWithoutFlags(error),
+    uncompiled: error instanceof CompileNeeded ? error.problems : uncompiled,
+    ...(error instanceof WiderPatternError && { wider: error.wider }),
+    ...(error instanceof UnseenLines && {
+      again: { saw: decision.saw && asItIsNow(decision.saw), sawLines: givenLines.digest },
+    }),
+  })
+  const outdated = decisions.find(({ saw }) => saw && asItIsNow(saw).digest !== saw.digest)
+  if (outdated !== undefined) {
+    // A new wait line changes the question about its connection, and the refusal then quotes that line.
+    const isWaiting = earlier.review.outcome.assessment.decisions.waits.some(({ id }) => id === outdated.saw?.id)
+    const alone = isWaiting ? proveBatch([outdated], prove) : undefined
+    if (alone?.kind === 'refused') return refuse(outdated, alone.error)
+    const message = 'its connections have changed since you decided, so read its question and answer it again'
+    return { round, index: decisions.indexOf(outdated), message, uncompiled }
   }
+  const proof = proveBatch(decisions, prove)
+  if (proof.kind === 'refused') return refuse(proof.decision, proof.error)
   // A repair writes no default deny. The other questions exist only while the review assumes one.
   const isStillOpen = proof.result[0].outcome.isRepair && earlier.review.outcome.assumed.size > 0
   const [review] = isStillOpen ? decide(scope, proof.result) : proof.result

@@ -84,6 +84,13 @@ export function pendingOf({ decisions, checkedRounds }: ReviewSession): readonly
   return decisions.filter(({ round }) => round >= checkedRounds)
 }
 
+/** True if the files have changed since the user gave an unchecked answer, which may therefore no longer hold. */
+export function hasOutdatedPending(session: ReviewSession): boolean {
+  return (
+    session.linesDigest !== undefined && pendingOf(session).some(({ sawLines }) => sawLines !== session.linesDigest)
+  )
+}
+
 /** The decisions of one answer, which are undone together. */
 export type UndoStep = readonly [MadeDecision, ...MadeDecision[]]
 
@@ -199,13 +206,22 @@ export function withAllChecked(session: ReviewSession): ReviewSession {
   }
 }
 
-export function withRefusal(session: ReviewSession, { round, index, message }: Refusal): ReviewSession {
+export function withRefusal(session: ReviewSession, { round, index, message, again }: Refusal): ReviewSession {
   const decision = checkedOf(session)[round]?.[index]
   if (decision === undefined) return session
   const exceptions = session.decisions
     .filter((one) => isExceptionTo(one, decision))
     .map((one) => ({ decision: one, message: 'it is an exception to a guarantee that was refused' }))
-  return { ...withoutDecision(session, decision), refused: [...session.refused, { decision, message }, ...exceptions] }
+  return {
+    ...withoutDecision(session, decision),
+    refused: [...session.refused, { decision, message, again }, ...exceptions],
+  }
+}
+
+/** Gives a refused answer again. It overrides only the lines that its refusal has quoted, even if the files have changed since. */
+export function withRepeated(session: ReviewSession, { decision, again }: RefusedDecision): ReviewSession {
+  const repeated = withOwnRound({ ...session, linesDigest: again?.sawLines }, [{ ...decision, ...again }])
+  return { ...repeated, linesDigest: session.linesDigest }
 }
 
 export function withoutRefusal(session: ReviewSession, { decision }: RefusedDecision): ReviewSession {

@@ -2,7 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
-import { badRequest } from '#diagnosis/context/query-error'
+import { QueryError } from '#diagnosis/context/query-error'
 import { accessIn } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { mayOverlap } from '#policies/access/overlap'
@@ -37,8 +37,11 @@ function groupOf(line: AccessLine): number {
   return Number.parseInt(digestOf([keyOfLine(line)]), 16) % groupCount
 }
 
+/** The answer is valid, and only needs the user to see the lines that the message quotes. */
+export class UnseenLines extends QueryError {}
+
 /**
- * Returns `decide`, which now also throws a `QueryError` if an answer deletes or replaces a line, or opens a part of a denial,
+ * Returns `decide`, which now also throws `UnseenLines` if an answer deletes or replaces a line, or opens a part of a denial,
  * that the files have gained or changed since. `earlier` has the previous rounds.
  */
 export function guardUnseenLines<Decision extends DatedAnswer, Reviews extends readonly [ClusterReview, ...unknown[]]>(
@@ -66,7 +69,8 @@ function unseenLinesOf({ lines, groupDigests }: GivenLines, sawLines: string): r
 function rejectOverridden(unseen: readonly AccessLine[], before: ClusterReview, after: ClusterReview): void {
   const overridden = findOverridden(unseen, before, after)
   if (overridden.length > 0)
-    throw badRequest(
+    throw new UnseenLines(
+      'usage.bad-argument',
       `the access file has changed since you decided, and this would override ${quoteLines(overridden)}. If you still want that, decide it again`,
     )
 }

@@ -1,10 +1,17 @@
 /** What Overview, Review and Access share: the wait for the review, its errors, and the decisions that are not checked yet. */
 import { RefreshCw } from 'lucide-react'
-import type { ReactNode } from 'react'
+import { type ReactNode, useEffect } from 'react'
 import { Link, useLocation } from 'wouter'
 import { pluralize } from '#base/text'
 import type { Connection } from '#query/inbox/access/access-change'
-import { pendingOf, stepsOf, withAllChecked, withOwnRound, withoutRefusal } from '#query/inbox/review-session'
+import {
+  hasOutdatedPending,
+  pendingOf,
+  stepsOf,
+  withAllChecked,
+  withoutRefusal,
+  withRepeated,
+} from '#query/inbox/review-session'
 import { useServer } from '../api/use-server'
 import { CommandLine } from '../parts/command-line'
 import { printTime, timeZone } from '../parts/format'
@@ -27,6 +34,11 @@ export function ReviewFrame({
   const { data, error, refetch, isPlaceholderData } = useScreen()
   const [session, store] = useSession()
   const hasObjects = useServer().data?.hasObjects === true
+  // An answer that the new files contradict must not keep its tick until the summary checks it.
+  const isCheckDue = hasOutdatedPending(session)
+  useEffect(() => {
+    if (isCheckDue) store.update(withAllChecked)
+  }, [isCheckDue, store])
   if (!session.isLoaded && session.serverProblem !== undefined)
     return <ErrorState error={new Error(session.serverProblem)} retry={store.sync} />
   if (session.hasOffer) return <ResumeOffer />
@@ -86,13 +98,11 @@ export function RefusalNotices(): ReactNode {
         {refusal.decision.reason && ` (${refusal.decision.reason})`}
       </div>
       <div className="row wrap">
-        <button
-          type="button"
-          className="link"
-          onClick={() => store.update((one) => withOwnRound(one, [refusal.decision]))}
-        >
-          Give the same answer again
-        </button>
+        {refusal.again && (
+          <button type="button" className="link" onClick={() => store.update((one) => withRepeated(one, refusal))}>
+            Give the same answer again
+          </button>
+        )}
         {refusal.decision.change && <DecideAgainLink connection={refusal.decision.change} />}
         <button type="button" className="link" onClick={() => store.update((one) => withoutRefusal(one, refusal))}>
           Dismiss

@@ -99,13 +99,15 @@ function AnswerList({ answers }: { readonly answers: readonly ListedAnswer[] }):
 
 function useResume(): UseMutationResult<void, Error, void> {
   const [, store] = useSession()
-  return useMutation({ mutationFn: () => store.call('resume') })
+  return useMutation({ mutationFn: () => store.sync().then(() => store.call('resume')) })
 }
 
 /** Asks about one answer that the files contradict. The review shows no status until the user has chosen. */
 export function ContradictionQuestion({ answer }: { readonly answer: ListedAnswer }): ReactNode {
   const [, store] = useSession()
   const decisions = answer.decisions.map(({ renewed }) => renewed)
+  const isOutranked = answer.decisions.some((decision) => decision.isOutranked)
+  const resume = useResume()
   const insist = (): void =>
     store.update((current) => withAllChecked(decisions.reduce(withDecision, withoutUnfit(current, [answer]))))
   return (
@@ -113,10 +115,18 @@ export function ContradictionQuestion({ answer }: { readonly answer: ListedAnswe
       <section className="box padded stack" aria-label="Contradicted answer">
         <h2>The files contradict this answer</h2>
         <AnswerList answers={[answer]} />
+        {isOutranked && <p>To use your answer, delete the deny line in portolan-access.txt, and run policy compile.</p>}
+        {resume.error && <Notice tone="bad">{resume.error.message}</Notice>}
         <div className="row wrap">
-          <button type="button" className="button" onClick={({ detail }) => detail < 2 && insist()}>
-            Use my answer
-          </button>
+          {isOutranked ? (
+            <button type="button" className="button" disabled={resume.isPending} onClick={() => resume.mutate()}>
+              Read the files again
+            </button>
+          ) : (
+            <button type="button" className="button" onClick={({ detail }) => detail < 2 && insist()}>
+              Use my answer
+            </button>
+          )}
           <button
             type="button"
             className="button"

@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import { badRequest, FlagError, refuseFlag } from '#diagnosis/context/query-error'
 import { decisionsOf } from '#policies/decisions/decided-needs'
 import { needOfId } from '#policies/decisions/ids'
+import { linesWithId } from '#policies/decisions/stored-ends'
 import { type AnswerVerb, type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
 import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
 import { isUnseenItemId } from '#policies/items/codes/record-incomplete'
@@ -189,7 +190,7 @@ function itemToDecide(review: Listing, { verb, id }: ChosenId, removesRules: boo
       ? refuseFlag(`--${verb} ${id}`, `${state}, and no decision changes that`)
       : new FlagError(
           `--${verb} ${id}: ${state}, so it takes ${others}`,
-          `${state}, so it takes only its listed answers`,
+          `this answer does not apply to ${item.title} with the present files. Choose another answer in its question`,
         )
   }
   if (earlier === undefined ? isDone(review, { verb, id }) : earlier.verb === (verb === 'allow' ? 'accept' : verb))
@@ -202,9 +203,16 @@ function conflictError(
   { verb, id }: { readonly verb: AnswerVerb; readonly id: string },
   earlier: StoredDecision,
 ): Error {
-  const places = decisions.all.flatMap((one) => (one.id === earlier.id ? one.place : [])).join(' and ')
-  const conflict = `conflicts with "${earlier.verb} ${earlier.id}"; delete that line first`
-  return new FlagError(`${places}: --${verb} ${id} ${conflict}`, `${places}: this answer ${conflict}`)
+  const places = decisions.all.flatMap((one) => (one.id === earlier.id ? one.place : []))
+  // A line of the access file has its connection in place of an id.
+  const line = linesWithId(decisions, earlier.id).find((one) => one.verb === earlier.verb)
+  const conflict = `conflicts with "${earlier.verb} ${line?.title?.replace('→', '->') ?? earlier.id}"`
+  // Unwritten answers move the lines, so their numbers can differ from those on disk.
+  const files = new Set(places.map((place) => place.replace(/:\d+$/, '')))
+  return new FlagError(
+    `${places.join(' and ')}: --${verb} ${id} ${conflict}; delete that line first`,
+    `this answer ${conflict} in ${[...files].join(' and ')}. Delete that line first`,
+  )
 }
 
 /** True for a decision that was made before, and has no line under its id. */

@@ -51,7 +51,7 @@ export function askedItem(review: Listing, id: string): ListedItem {
       withoutFlags: 'allow it instead',
     })
   const problem = `only the narrow rule of a connection can wait for its owner, so ${item.title}`
-  throw new FlagError(`--ask ${id}: ${problem} takes its listed flags`, `${problem} takes only its listed answers`)
+  throw new FlagError(`--ask ${id}: ${problem} takes its listed flags`, `${problem} needs another answer`)
 }
 
 /** Removes the answered `wait` lines, and adds those of `--ask`. `before` is the review on which the user decided. */

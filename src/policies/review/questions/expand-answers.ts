@@ -44,5 +44,5 @@ function refuseAnswer(flag: string, verbs: readonly AnswerVerb[]): FlagError {
       withoutFlags: 'reload the page to list the current questions',
     })
   const flags = verbs.map((verb) => `--${verb}`).join(' or ')
-  return new FlagError(`${flag}: this id takes ${flags}`, 'this question takes only its listed answers')
+  return new FlagError(`${flag}: this id takes ${flags}`, 'its question does not offer this answer. Choose another one')
 }
