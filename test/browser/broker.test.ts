@@ -184,6 +184,17 @@ test('an export has what the screen shows', async () => {
   expect(rows).toEqual([expect.stringMatching(/^export\/ledger,.*,443\/TCP,allowed,/)])
 })
 
+test('the export of paused flow records has no newer flow than the table', async () => {
+  await record('paused', ['early'])
+  const { page } = await signIn('/flows?view=records&namespace=paused')
+  await page.locator('[aria-rowcount="2"]').waitFor()
+  await button(page, 'Live: pause updates').click()
+  const before = String(await downloaded(page, 'CSV'))
+  await record('paused', ['early', 'late'])
+  expect(before).toContain('early')
+  expect(String(await downloaded(page, 'CSV'))).toBe(before)
+})
+
 test('an invalid filter and missing cluster objects are explained', async () => {
   const { page } = await signIn('/?port=http')
   await textOf(page.getByRole('alert')).toContain('The value of “port” must')

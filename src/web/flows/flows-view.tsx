@@ -1,7 +1,7 @@
 /** The Flows view: connections by workload, or the recorded and live flows behind them. */
 import { useInfiniteQuery, useMutation, useQueryClient } from '@tanstack/react-query'
 import { Download } from 'lucide-react'
-import { type ReactNode, useMemo, useState } from 'react'
+import { type ReactNode, type Ref, useImperativeHandle, useMemo, useRef, useState } from 'react'
 import { printMapNode } from '#query/map/traffic-text'
 import type { FlowRecord } from '#wire/flow-record'
 import { api, pageOf } from '../api/client'
@@ -23,6 +23,11 @@ import { flowKey, useLiveFlows } from './use-live-flows'
 
 const maxCsvRows = 100_000
 
+/** `next` is the cursor of the first page that is not among them. */
+type ReadFlows = { readonly flows: readonly FlowRecord[]; readonly next: string | null }
+
+const nothingRead: ReadFlows = { flows: [], next: '' }
+
 export function FlowsView(): ReactNode {
   const { params, filters, range, update } = useUrl()
   const [isLive, setLive] = useState(true)
@@ -30,9 +35,11 @@ export function FlowsView(): ReactNode {
   const [flow, address] = [params.get('flow'), params.get('address')]
   const view = params.get('view') === 'records' || flow !== null || address !== null ? 'records' : 'workloads'
   const client = useQueryClient()
+  const shown = useRef<ReadFlows>(null)
   const csv = useMutation({
     mutationFn: async () => {
-      if (view === 'records') return downloadCsv(query)
+      // The live tail can skip flows, so only a paused table is exported as it stands.
+      if (view === 'records') return downloadCsv(query, (isLive ? null : shown.current) ?? nothingRead)
       downloadConnections(shownRowsOf(await client.ensureQueryData(connectionsQuery(query)), params))
       return { isPartial: false }
     },
@@ -84,7 +91,7 @@ export function FlowsView(): ReactNode {
         <ConnectionList isLive={isLive && range.until === undefined} />
       ) : (
         <div className="split">
-          <FlowList key={JSON.stringify(query)} isLive={isLive && range.until === undefined} />
+          <FlowList key={JSON.stringify(query)} ref={shown} isLive={isLive && range.until === undefined} />
           {address !== null ? (
             <AddressHistory address={address} />
           ) : (
@@ -97,7 +104,7 @@ export function FlowsView(): ReactNode {
   )
 }
 
-function FlowList({ isLive }: { readonly isLive: boolean }): ReactNode {
+function FlowList({ isLive, ref }: { readonly isLive: boolean; readonly ref: Ref<ReadFlows> }): ReactNode {
   const { filters, range } = useUrl()
   const stored = useInfiniteQuery({
     queryKey: ['flows', filters, range],
@@ -114,6 +121,8 @@ function FlowList({ isLive }: { readonly isLive: boolean }): ReactNode {
       (a, b) => Date.parse(b.firstSeen) - Date.parse(a.firstSeen),
     )
   }, [stored.data, live.flows])
+  const { next } = stored.data?.pages.at(-1) ?? nothingRead
+  useImperativeHandle(ref, () => ({ flows, next }), [flows, next])
   return (
     <div className="column">
       {isLive && live.problem !== null && <Notice>{live.problem}</Notice>}
@@ -139,12 +148,13 @@ function readPage(query: TimeRange, cursor: string): Promise<{ items: FlowRecord
   )
 }
 
-async function downloadCsv(query: TimeRange): Promise<{ readonly isPartial: boolean }> {
-  const flows: FlowRecord[] = []
-  let cursor: string | null = ''
+async function downloadCsv(query: TimeRange, read: ReadFlows): Promise<{ readonly isPartial: boolean }> {
+  const flows = [...read.flows]
+  const known = new Set(flows.map(flowKey))
+  let cursor = read.next
   while (cursor !== null && flows.length < maxCsvRows) {
     const page = await readPage(query, cursor)
-    flows.push(...page.items)
+    flows.push(...page.items.filter((flow) => !known.has(flowKey(flow))))
     cursor = page.next
   }
   download('portolan-flows.csv', printCsv(flows))
