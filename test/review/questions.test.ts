@@ -159,6 +159,16 @@ test('a waiting name behind a rule for the internet can be denied after the prin
   expect(await company.review(...denial)).toMatchObject({ code: 1, waiting: [], codes: ['connection-denied'] })
 })
 
+test('the team that a wait line names gets its sheet, and answers it', async () => {
+  const { company } = await closedByProposals(intrusion)
+  const path = 'policies/reports/portolan-access.txt'
+  company.write(path, company.read(path).replace('owner=data', 'owner=security'))
+  const { waiting } = await company.review('--owner', 'security')
+  expect(waiting).toMatchObject([{ owner: 'security' }])
+  expect((await company.review('--owner', 'data')).waiting).toEqual([])
+  expect(await company.review('--owner', 'security', '--deny', waiting[0].id)).toMatchObject({ code: 0, waiting: [] })
+})
+
 test('ownerLabel names the team, and a mistyped owner is an error', async () => {
   const { company } = await closedByProposals(intrusion)
   company.write('policies/.portolan.yaml', 'ownerLabel: squad\n')

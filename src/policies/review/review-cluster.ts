@@ -108,7 +108,7 @@ export function queryReviewer(context: Context, request: ClusterRequest, directo
       const evidence = collection.finish(findings)
       // Without a record, no rule can be written in the place of a chart's.
       const assess = request.isUnrecorded ? createAssessor(evidence) : replacingChartPolicies(createAssessor(evidence))
-      rejectUnknownTeam(evidence)
+      rejectUnknownTeam(evidence, () => new Map([...new Set(names)].map((name) => [name, inputOf(name)])))
       const other = request.like && consultOtherCluster(evidence, deployed, request.like)
       return (choices, earlier) => {
         const filesOf = (name: string): NamespaceInput => {

@@ -12,6 +12,8 @@ import { type RecordedTraffic, recordedTrafficOf } from '#policies/items/facts'
 import { teamOf } from '#policies/items/teams'
 import { isDeclared, type Need, portTitle, workloadEnd } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
+import { decisionsOfWorkspace } from '#policies/store/join-decisions'
+import type { Workspace } from '#policies/store/workspace'
 import { callsOf } from './questions/client-questions'
 
 export type TeamSheet = {
@@ -61,16 +63,17 @@ function reviewedWorkloads({ inventory, namespaces }: Evidence): readonly PodOwn
 }
 
 /**
- * Throws if `--owner` names no known team.
+ * Throws if `--owner` names the team of no workload and of no line.
  * An empty sheet for a mistyped name would say that the team has nothing to answer.
  */
-export function rejectUnknownTeam(evidence: Evidence): void {
+export function rejectUnknownTeam(evidence: Evidence, readFiles: () => Workspace): void {
   const { owner, namespaces } = evidence
   if (owner === undefined) return
   const teams = [
     ...new Set([
       ...reviewedWorkloads(evidence).map((workload) => teamOf(evidence, workload.namespace, workload)),
       ...[...namespaces].map((namespace) => teamOf(evidence, namespace)),
+      ...decisionsOfWorkspace(readFiles()).access.lines.flatMap((line) => line.owner ?? []),
     ]),
   ].sort()
   if (teams.includes(owner)) return

@@ -45,7 +45,7 @@ import type { Item, ListedItem } from '../item'
 import { risksOfDenial } from '../neighbor-servers'
 import { willOutgrowRule } from '../outgrown-rules'
 import { allowingRules } from '../rule-parts'
-import { teamsOf } from '../teams'
+import { teamsOfWait } from '../teams'
 import { type WideRule, wideRulesOf } from '../wide-rules'
 import { needsOfDenial } from './connection-admitted'
 import { deniedItem, internetChoiceOf, isPinnedToPublicAddresses } from './connection-denied'
@@ -177,10 +177,13 @@ function waitingItem(
     { kind: 'may-be-intruder' },
     ...(ofWideRules.length > 0 ? ofWideRules : risksOfAddresses(view, connections, isPinned)),
   ]
-  const asked = linesOfWait(view.decisions, first.id).flatMap(({ owner }) => owner ?? [])
+  const stored = linesOfWait(view.decisions, first.id)
+  const asked = stored.flatMap(({ owner }) => owner ?? [])
   const present = connections.filter((one) => !ownersOf(one).some((owner) => isGone(view, owner)))
   const owners =
-    present.length === 0 && asked.length > 0 ? [...new Set(asked)] : teamsOf(view, connections, view.namespace)
+    present.length === 0 && asked.length > 0
+      ? [...new Set(asked)]
+      : teamsOfWait(view, stored, connections, view.namespace)
   const twins = callsOfTwins(view, connections).map(needTitle)
   const ofTeam = partsOfTeam(view, connections, parts)
   const [guarantee] = connections.flatMap((one) => guaranteeAgainst(view, one)?.text ?? [])
