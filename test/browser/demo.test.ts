@@ -378,7 +378,7 @@ test('an item links to its flows, a usual connection can be blocked, and an old 
   await button(rows(page).filter({ hasText: 'marketing/blog → search/index:9200' }), 'Block').click()
   await answer(page, /^Allow/).click()
   await button(page, 'Summary').click()
-  await textOf(summary(page)).toMatch(/^NOT READY.*search\/index:9200, blocked by you, although it was used/s)
+  await textOf(summary(page)).toMatch(/^NOT READY.*search\/index:9200, blocked by a deny line, although it was used/s)
 })
 
 test('a row keeps the answer of a double click when one key answers the rest of its table', async () => {

@@ -95,5 +95,7 @@ test('the summary has a denied connection whose verdict is unknown, and says so'
   const { decide, run, idOf } = await withCalls(provider + stranger, ' --semantics cilium')
   expect(await decide(`--allow ${idOf('pay')} --deny ${idOf('198.51.101.99')}`)).toMatchObject({ code: 0 })
   const { out } = await run(`policy review ./closed ${inputs} --semantics cilium`)
-  expect(out.replaceAll(/\s+/g, ' ')).toContain('198.51.101.99:443, blocked by you, but a rule may still allow it')
+  expect(out.replaceAll(/\s+/g, ' ')).toContain(
+    '198.51.101.99:443, blocked by a deny line, but a rule may still allow it',
+  )
 })

@@ -199,7 +199,7 @@ test.each([
   const review = () => runWords(['policy', 'review', root, '-n', 'shop', ...input])
   expect(await review()).toMatchObject({
     code: 0,
-    out: expect.stringContaining('shop/web → shop/db:5432, blocked by you'),
+    out: expect.stringContaining('shop/web → shop/db:5432, blocked by a deny line'),
   })
   rmSync(join(root, 'portolan-decisions.txt'))
   expect(await review()).toMatchObject(withoutDecisions)

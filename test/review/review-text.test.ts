@@ -183,7 +183,7 @@ describe('the pull request', () => {
 
 test('a summary says that a connection which you block was in regular use', async () => {
   expect(await print('--allow', 'usual', '--deny', 'd04fb113', '--deny', upload, '--deny', theft)).toMatch(
-    /^Will stop +shop\/api → shop\/db:5432, blocked by you, although it was used on 15 days\n.*blocked by you\n/m,
+    /^Will stop +shop\/api → shop\/db:5432, blocked by a deny line, although it was used on 15 days\n.*blocked by a deny line\n/m,
   )
 })
 

@@ -108,7 +108,7 @@ describe('a repository', () => {
     write('head/network/policies.yaml', '')
     expect((await review()).out).toMatch(/^Still open shop.api → shop.db:8080/m)
     write('head/network/policies.yaml', dbAdmits('api'))
-    expect(await review()).toMatchObject(ending(1, 'The rules admit 1 connection that you blocked'))
+    expect(await review()).toMatchObject(ending(1, 'The rules admit 1 connection that the files deny'))
     expect(await review('--allow', await firstId())).toMatchObject({ code: 3, err: '' })
   })
 

@@ -97,8 +97,7 @@ async function runAudit(io: Io, flags: AuditFlags): Promise<ExitCode> {
   )
 }
 
-const settledNote =
-  '\nThe audit passes, because you have denied each of these connections, or nothing needs it any more.\n'
+const settledNote = '\nThe audit passes, because each of these connections is denied, or nothing needs it any more.\n'
 
 function isWithin(file: string, path: string): boolean {
   return !relative(path, file).startsWith('..')

@@ -69,7 +69,7 @@ const wordings: Wordings = {
       why(
         result === 'fails'
           ? 'the review found no rule missing, but the policies deny this connection as it was recorded'
-          : 'you blocked this connection, but the policies allow it as it was recorded',
+          : 'this connection is denied, but the policies allow it as it was recorded',
       ),
       { label: 'Example', text: `${client} → ${server}` },
       fix(
@@ -81,19 +81,19 @@ const wordings: Wordings = {
     accepting:
       result === 'fails'
         ? 'Go on without a rule for it. It fails once the policies are enforced.'
-        : 'Keep the rule. What you blocked goes on working.',
+        : 'Keep the rule. What is denied goes on working.',
   }),
   'connection-admitted': ({ count, pattern, example, needsHandEdit, neededByNames }) => ({
     facts: [
       why(
-        `you blocked ${count === 1 && !example ? 'this connection' : 'these connections'}, but ${pattern === undefined ? 'a rule' : `the pattern '${pattern}'`} admits ${example ? `${example.client} → ${example.server} on ${example.ports}` : count === 1 ? 'it' : 'them'}`,
+        `${count === 1 && !example ? 'this connection is' : 'these connections are'} denied, but ${pattern === undefined ? 'a rule' : `the pattern '${pattern}'`} admits ${example ? `${example.client} → ${example.server} on ${example.ports}` : count === 1 ? 'it' : 'them'}`,
       ),
       ...(needsHandEdit ? [fix('narrow the rule by hand, because it admits other connections too')] : []),
       ...(neededByNames
         ? [fix(`block the calls to ${joinWithLimit(neededByNames, 3)} too, because they need this DNS rule`)]
         : []),
     ],
-    accepting: 'Keep the rule. What you blocked goes on working.',
+    accepting: 'Keep the rule. What is denied goes on working.',
   }),
   'connection-undecided': ({ wasListed, wasTakenInBulk }) => ({
     facts: [
@@ -273,18 +273,18 @@ const wordings: Wordings = {
   'files-unchecked': wordFilesUnchecked,
   'denial-lost': ({ denials }) => ({
     facts: [
-      why(`the review no longer reads that file, in which you blocked ${joinWithLimit(denials, 3)}`),
+      why(`the review no longer reads that file, which denies ${joinWithLimit(denials, 3)}`),
       fix('move those lines into the file that is read now, or delete them'),
     ],
   }),
   'denial-untested': ({ example }) => ({
     facts: [
-      why('you blocked this connection, and the change opens access that may include it'),
+      why('this connection is denied, and the change opens access that may include it'),
       wordExample(example),
       note('the denial was not checked, because the input does not identify both of its ends'),
       fix('narrow the rule, or add --broker or --flows with a record that has the connection'),
     ],
-    accepting: 'Go on. What you blocked may work again.',
+    accepting: 'Go on. What is denied may work again.',
   }),
   'namespace-trial-started': ({ until }) => ({
     facts: [why('it suspends the default deny of the namespace')],

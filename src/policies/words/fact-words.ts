@@ -114,7 +114,7 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
     case 'only-through-trial':
       return [note('it works only through a trial')]
     case 'inside-denial':
-      return [note(`you blocked ${fact.denial}, so only its own id allows it`)]
+      return [note(`${fact.denial} is denied, so only its own id allows it`)]
     case 'against-guarantee':
       return [
         note(`no id allows it, because of the guarantee: never ${fact.guarantee}`),
@@ -148,7 +148,7 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
         },
       ]
     case 'rule-against-denial':
-      return [note(`a rule is not offered, because it would admit ${fact.denial}, which you blocked`)]
+      return [note(`a rule is not offered, because it would admit ${fact.denial}, which is denied`)]
     case 'admitted-by-line':
       return [
         note(`no id blocks it, because the line at ${fact.place} admits it`),

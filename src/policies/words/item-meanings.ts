@@ -12,7 +12,7 @@ export const itemMeanings: Readonly<Record<ChangeSituation['kind'], string>> = {
     'The change edits something that Portolan neither evaluates nor knows to be harmless, where policies apply.',
   'claim-refuted': 'The policies treat a recorded connection otherwise than the review has concluded.',
   'client-replaced': 'The change renames or moves a workload, and the new one lacks the access of the old one.',
-  'connection-admitted': 'You have blocked a connection, and a rule still admits it.',
+  'connection-admitted': 'A connection is denied, and a rule still admits it.',
   'connection-denied': 'The policies deny a recorded or declared connection, and you have not decided it.',
   'connection-undecided': 'An unexplained connection works through a permissive rule, and you have not decided it.',
   'connection-unknown': 'The input does not show whether the policies allow a connection.',

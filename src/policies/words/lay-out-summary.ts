@@ -130,7 +130,7 @@ export function wordStopping({ summary, reports }: Review, maxLines: number): re
     ...(unread.length === 0 ? [] : [`unknown for ${joinWithLimit(unread, maxLines)}, until every policy is rendered`]),
     // A long review counts its questions, and this number would be a second count of the same connections.
     ...(undecided.length === 0 || isLong ? [] : [`${counted(undecided.length, 'recorded connection')} without a rule`]),
-    ...firstLines(wordBlocked(decided, 'blocked by you'), maxLines + 2),
+    ...firstLines(wordBlocked(decided, 'blocked by a deny line'), maxLines + 2),
     ...(ended.length === 0
       ? []
       : [

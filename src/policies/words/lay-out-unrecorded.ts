@@ -97,7 +97,7 @@ function wordProblems(items: readonly AnyItem[]): readonly string[] {
   return [
     violated > 0 && `${counted(violated, 'guarantee is', 'guarantees are')} violated.`,
     cut > 0 && `${counted(cut, 'declared connection is', 'declared connections are')} denied${example}.`,
-    admitted > 0 && `The rules admit ${counted(admitted, 'connection')} that you blocked.`,
+    admitted > 0 && `The rules admit ${counted(admitted, 'connection')} that the files deny.`,
     open > 0 && `${counted(open, 'rule is', 'rules are')} open.`,
     withCode('files-conflict').length > 0 && 'The files contradict each other.',
     rejected > 0 && `The network plugin rejects ${counted(rejected, 'policy', 'policies')}.`,

@@ -223,7 +223,7 @@ function deniedOpenings(
 }
 
 function deniedOpeningOf(view: Pick<Assessed, 'decisions' | 'namespace'>, need: Need, part: RulePart): OpenPart {
-  return openPartOf(view, `${needTitle(need)}, which you denied`, part)
+  return openPartOf(view, `${needTitle(need)}, which is denied`, part)
 }
 
 /** True if the review of the other end has accepted that one of its applied policies admits a denied need. */

@@ -46,7 +46,7 @@ export function askedItem(review: Listing, id: string): ListedItem {
   if (canWait(item) || item.situation.kind === 'connection-waiting') return item
   const around = item.facts.find((fact) => fact.kind === 'inside-denial')
   if (around !== undefined)
-    throw refuseFlag(`--ask ${id}`, `you blocked ${around.denial}, so ${item.title} cannot wait`, {
+    throw refuseFlag(`--ask ${id}`, `${around.denial} is denied, so ${item.title} cannot wait`, {
       withFlags: `allow it with --allow ${id}`,
       withoutFlags: 'allow it instead',
     })

@@ -106,7 +106,7 @@ function allowedRow(setting: RowSetting, step: PathStep, ports: PortRanges, line
   }
   const names = calledNamesIn(step, needs ?? [])
   const why = [
-    ...(isStillOpen ? ['You blocked it, and these policies still allow it.'] : []),
+    ...(isStillOpen ? ['It is denied, and these policies still allow it.'] : []),
     ...allowing.flatMap((line) => wordLine(decisions, line)),
     ...wordOwners(rules),
     ...(allowing.length === 0 ? wordRulesWithoutLine(rules) : []),
