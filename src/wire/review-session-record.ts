@@ -1,6 +1,7 @@
 /** The messages with which a tab changes the session that the server of `--web` or of a recording keeps. */
 import Type, { type Static } from 'typebox'
-import { action, causeFields, connectionFields, Decision, scopeFields } from './cluster-review-record'
+import { action, connectionFields, scopeFields } from './cluster-review-record'
+import { causeFields, Decision } from './decision-record'
 import { nullableText } from './schema-parts'
 
 const madeFields = {
