@@ -59,8 +59,9 @@ test('the map of what policy allows follows changes to the files', async () => {
     .getByRole('button', { name: /^Allow a/ })
     .click()
   await button(page, 'Summary').click()
-  await page.getByText(/ingress-nginx\.controller.*yaml$/).click()
-  await textOf(page.getByRole('region', { name: /changed files/i })).toMatch(/app: web.*port: 8443/s)
+  await textOf(page.getByRole('region', { name: 'Make these decisions in your checkout' })).toMatch(
+    /ingress-nginx\/controller (?:->|→) shop\/web:8443/,
+  )
   await link(page, 'Traffic').click()
   await button(page, 'Allowed').click()
   rmSync(join(directory, 'policies.yaml'))
