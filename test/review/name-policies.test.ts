@@ -195,3 +195,23 @@ test.each([
   const words = ['shop/deployment/api', 'shop/deployment/web:8080', '--from', './cluster.yaml', ...flags]
   expect((await shop.run('policy', 'eval', ...words)).code).toBe(status)
 })
+
+test('a handwritten FQDNNetworkPolicy keeps its last rule if nothing else restricts the egress of its pods', async () => {
+  const shop = statedCluster(sketchOf(platforms[0].objects, pay))
+  const { id } = (await shop.review('--start', 'all')).items.find(({ title }) => title.includes('pay.example.net'))
+  const policy = `apiVersion: networking.gke.io/v1alpha1
+kind: FQDNNetworkPolicy
+metadata: {namespace: shop, name: pay}
+spec:
+  podSelector: {matchLabels: {app: api}}
+  egress:
+  - matches: [{name: pay.example.net}]
+    ports: [{protocol: TCP, port: 443}]
+`
+  shop.write('policies/shop/pay.yaml', policy)
+  expect(await shop.review('--start', 'all', '--direction', 'ingress', '--deny', id)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('would no longer restrict egress'),
+  })
+  expect(shop.read('policies/shop/pay.yaml')).toBe(policy)
+})

@@ -10,10 +10,11 @@ import { badRequest } from '#diagnosis/context/query-error'
 import { refOf } from '#objects/model/meta'
 import { findNamePolicyKind } from '#objects/model/policy-kinds'
 import { peerSideOf } from '#policies/access/access'
-import type { RuleAccess } from '#policies/access/access-of'
-import { accessOf } from '#policies/access/access-of'
+import type { EditablePolicy, RuleAccess } from '#policies/access/access-of'
+import { accessOf, subjectOfPolicy } from '#policies/access/access-of'
+import { containsEnd } from '#policies/access/beyond'
 import { appendItems, findNode, parseNode, parseYamlPath, removeItem, type YamlPath } from '#policies/files/edit-yaml'
-import { type Edits, editPolicy } from '#policies/reconcile/edit-policy'
+import { type Edits, editPolicy, policyTypeOf } from '#policies/reconcile/edit-policy'
 import { deleteEmptiedPolicy } from '#policies/reconcile/list-in-kustomization'
 import type { FileView } from '#policies/reconcile/own-policies'
 import { isEditablePolicy } from '#policies/reconcile/own-policies'
@@ -63,11 +64,52 @@ export function removeParts(view: ReconcileTarget, parts: readonly ClosedPath[],
         `${part.path} of ${printRef(object)} has or is part of a YAML anchor, which other rules can share; remove it by hand`,
       )
   }
-  for (const own of groupBy(removed, ({ policy }) => printRef(policy)).values()) {
-    const [{ policy }] = own
-    const isEmpty = accessOfPolicyAt(view, policy).every(({ rulePath }) => own.some(({ path }) => path === rulePath))
-    if (isEmpty && findNamePolicyKind(policy.kind)?.form === 'matches') deleteEmptiedPolicy(view, policy, edits)
+  const emptied = policiesOfFolder(view).filter((policy) => losesLastEgressRule(policy, removed))
+  for (const policy of emptied) keepEgressIsolated(view, policy, emptied, edits)
+}
+
+function losesLastEgressRule(policy: EditablePolicy, removed: readonly RulePath[]): boolean {
+  const name = printRef(refOf(policy.meta))
+  const paths = removed.flatMap((part) => (printRef(part.policy) === name ? part.path : []))
+  const rules = paths.length === 0 ? [] : accessOf([policy]).filter(({ direction }) => direction === 'egress')
+  return rules.length > 0 && rules.every(({ rulePath }) => paths.includes(rulePath))
+}
+
+/**
+ * The gate compares rules, so it cannot see a pod lose its isolation.
+ * Without an egress rule, `policyTypes` defaults to `[Ingress]`, and a policy for names cannot exist.
+ */
+function keepEgressIsolated(
+  view: ReconcileTarget,
+  policy: EditablePolicy,
+  emptied: readonly EditablePolicy[],
+  edits: Edits,
+): void {
+  const { isolatedBy, isClosedWithout } = view.surroundings
+  const [ref, pods] = [refOf(policy.meta), subjectOfPolicy(policy)]
+  const isolatesPods = (other: EditablePolicy): boolean => {
+    const subject = isolatedBy(other).includes('egress') ? subjectOfPolicy(other) : undefined
+    return subject !== undefined && pods !== undefined && containsEnd(subject, pods)
   }
+  const isNeeded =
+    isolatedBy(policy).includes('egress') &&
+    !isClosedWithout(emptied, 'egress') &&
+    !policiesOfFolder(view).some((other) => !emptied.includes(other) && isolatesPods(other))
+  const refusal = (): Error =>
+    badRequest(
+      `no file was changed, because ${printRef(ref)} would no longer restrict egress without its last rule\nAdd a default deny for egress first, or edit the policy by hand.`,
+    )
+  if (findNamePolicyKind(ref.kind)?.form === 'matches') {
+    if (isNeeded) throw refusal()
+    deleteEmptiedPolicy(view, ref, edits)
+  } else if (isNeeded && !('specs' in policy) && !editPolicy(view, edits, ref, withPolicyTypes)) throw refusal()
+}
+
+function withPolicyTypes(text: string, root: YamlPath): string | undefined {
+  const stated = findNode(parseNode(text), [...root, 'spec', 'policyTypes'])
+  if (isSeq(stated) && stated.items.length > 0) return text
+  const items = Object.values(policyTypeOf).map((rule) => ({ comments: [], rule }))
+  return appendItems(text, [...root, 'spec'], 'policyTypes', items)
 }
 
 function accessOfPolicyAt(view: FileView, policy: ObjectRef): readonly RuleAccess[] {
