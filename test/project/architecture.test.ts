@@ -146,7 +146,7 @@ test('a choice is text: the review and its items know no permit, and call the on
   const own = files.filter(({ path }) => /^src\/policies\/(?:review|items)\//.test(path))
   const pathsWith = (pattern: RegExp): readonly string[] =>
     own.filter(({ text }) => pattern.test(withoutComments(text))).map(({ path }) => path)
-  expect(pathsWith(/\b(?:Permit|LineEdit)\b|store\/permits'/)).toEqual([])
+  expect(pathsWith(/\b(?:Permit|LineEdit|permits)\b/)).toEqual([])
   expect(pathsWith(/\b(?:compileEdit|rewriteNamespace|printPolicies)\(/)).toEqual([])
   expect(pathsWith(/\bwriteEdit\(/)).toContain('src/policies/review/decide/write-choice.ts')
 })

@@ -5,7 +5,6 @@ import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { type Ip, ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
-import type { PortRange } from '#base/port-range'
 import { addressBitsOf } from '#base/prefix'
 import { podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { findSharedExcepts } from '#network/policy/evaluate/aws-except'
@@ -23,52 +22,26 @@ import type { NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, unlabeledPodOf } from '#policies/assessment/namespace-view'
 import { strangerOf } from '#policies/items/rule-parts'
 import { anyAddress } from '#policies/needs/need'
-import { printPortNumbers } from '#policies/patterns/port-sets'
-import { type PodOwner, printOwner } from '#policies/record/pod-owners'
+import type { PodOwner } from '#policies/record/pod-owners'
 import type { Judging } from '#policies/standing/judging'
 
 /** One endpoint of a class. */
-type ClassSample = { readonly title: string; readonly endpoint: Endpoint; readonly owner?: PodOwner }
+type ClassSample = { readonly endpoint: Endpoint; readonly owner?: PodOwner }
 
-/** Ports that one direction of a pod of the namespace opens or closes to a peer. */
+/** One direction of a pod of the namespace opens or closes some ports to a peer. */
 export type AccessChange = {
   readonly isOpened: boolean
   readonly direction: Direction
   readonly subject: ClassSample
   readonly peer: ClassSample
-  readonly protocol: string
-  readonly ports: PortRange
 }
 
 type BeforeEdit = NamespacePolicies & Pick<Assessed, 'context' | 'workspace'>
 
-export function* accessChanges(before: BeforeEdit, after: Pick<Assessed, 'policyIndex'>): Generator<AccessChange> {
-  for (const edit of editsOfSubjects(before, after.policyIndex)) {
-    const peers = edit.affectsAllPeers ? edit.allPeers : new Set([...edit.peersOfRemoved(), ...edit.peersOfAdded()])
-    for (const peer of peers) yield* edit.changesTo(peer)
-  }
-}
-
-/** Yields the changes that no added or removed rule names, such as those of a pod's first policy, which isolates it. */
-export function* indirectChanges(before: BeforeEdit, after: Pick<Assessed, 'policyIndex'>): Generator<AccessChange> {
-  for (const edit of editsOfSubjects(before, after.policyIndex)) {
-    if (!edit.affectsAllPeers) continue
-    const [removed, added] = [new Set(edit.peersOfRemoved()), new Set(edit.peersOfAdded())]
-    for (const peer of edit.allPeers)
-      yield* edit.changesTo(peer).filter(({ isOpened }) => !(isOpened ? added : removed).has(peer))
-  }
-}
-
-/** What an edit does to one direction of one pod. */
-type SubjectEdit = {
-  readonly affectsAllPeers: boolean
-  readonly allPeers: readonly ClassSample[]
-  readonly peersOfRemoved: () => readonly ClassSample[]
-  readonly peersOfAdded: () => readonly ClassSample[]
-  readonly changesTo: (peer: ClassSample) => readonly AccessChange[]
-}
-
-function* editsOfSubjects(before: BeforeEdit, next: PolicyIndex): Generator<SubjectEdit> {
+export function* accessChanges(
+  before: BeforeEdit,
+  { policyIndex: next }: Pick<Assessed, 'policyIndex'>,
+): Generator<AccessChange> {
   const old = before.policyIndex
   const { members, byNamespace, membersAt } = getOrAdd(populations(old), next, () => populationOf(before, next))
   for (const subject of byNamespace.get(before.namespace) ?? [])
@@ -90,19 +63,10 @@ function* editsOfSubjects(before: BeforeEdit, next: PolicyIndex): Generator<Subj
           peer: classOf(index, peer.endpoint),
           locality: 'apart',
         })
-      yield {
-        affectsAllPeers: isIsolated(old) !== isIsolated(next) || hasSharedExcept(old) || hasSharedExcept(next),
-        allPeers: members,
-        peersOfRemoved: () => peersOnlyIn(old, next),
-        peersOfAdded: () => peersOnlyIn(next, old),
-        changesTo: (peer) =>
-          changesFrom(tableOf(old, peer))(tableOf(next, peer)).map((change) => ({
-            direction,
-            subject,
-            peer,
-            ...change,
-          })),
-      }
+      const affectsAllPeers = isIsolated(old) !== isIsolated(next) || hasSharedExcept(old) || hasSharedExcept(next)
+      for (const peer of affectsAllPeers ? members : new Set([...peersOnlyIn(old, next), ...peersOnlyIn(next, old)]))
+        for (const isOpened of changesFrom(tableOf(old, peer))(tableOf(next, peer)))
+          yield { isOpened, direction, subject, peer }
     }
 }
 
@@ -172,19 +136,16 @@ const textOfRule = memoize(({ policy, rule: { action, peers, ports } }: IndexedR
 })
 
 /** Many pairs of endpoints share their tables. */
-const changesFrom = memoize((old: PortTable) => memoize((next: PortTable) => [...subtractTables(old, next)]))
+const changesFrom = memoize((old: PortTable) => memoize((next: PortTable) => new Set(subtractTables(old, next))))
 
-function* subtractTables(
-  old: PortTable,
-  next: PortTable,
-): Generator<Pick<AccessChange, 'isOpened' | 'protocol' | 'ports'>> {
+/** Yields true for each range of ports that opens, and false for each that closes. */
+function* subtractTables(old: PortTable, next: PortTable): Generator<boolean> {
   for (const protocol of ['TCP', 'UDP', 'SCTP'] as const) {
     const [was, is] = [old.protocols[protocol], next.protocols[protocol]]
     let from = 1
     for (const to of [...new Set([...was.ends, ...is.ends])].sort((a, b) => a - b)) {
       const isOpened = decisionAt(is, to) === 'allowed'
-      if (to >= from && isOpened !== (decisionAt(was, to) === 'allowed'))
-        yield { isOpened, protocol, ports: { from, to } }
+      if (to >= from && isOpened !== (decisionAt(was, to) === 'allowed')) yield isOpened
       from = to + 1
     }
   }
@@ -199,12 +160,11 @@ function membersOf(
   const namespaces = new Set([...workspace.keys(), ...[...inventory.byKey.values()].map(({ namespace }) => namespace)])
   const pods = [...inventory.byKey.values()].flatMap((owner) =>
     [...(owner.isHostNetwork ? [] : owner.running.values())].map((labels) => ({
-      title: printOwner(owner),
       endpoint: before.revisions.nextPod(podAuditEndpoint(policyIndex, endpointOf(owner), labels), 'source').endpoint,
       owner,
     })),
   )
-  const address = (ip: Ip): ClassSample => ({ title: printIp(ip), endpoint: { kind: 'address', ip } })
+  const address = (ip: Ip): ClassSample => ({ endpoint: { kind: 'address', ip } })
   const ranges = [policyIndex, next].flatMap((index) => {
     const { all } = findExternalRanges(index)
     return [...all('ipv4'), ...all('ipv6')].flatMap(({ example, family, from, to }) =>
@@ -215,22 +175,12 @@ function membersOf(
   const [node] = context.cluster.nodes.values()
   return [
     ...pods,
-    ...[...namespaces].map((name) => ({
-      title: `any pod of ${name}`,
-      endpoint: unlabeledPodOf(before, name).endpoint,
-    })),
-    { title: 'any pod of another namespace', endpoint: strangerOf(before).endpoint },
+    ...[...namespaces].map((name) => ({ endpoint: unlabeledPodOf(before, name).endpoint })),
+    { endpoint: strangerOf(before).endpoint },
     ...new Map(ranges).values(),
     ...[parseIp(anyAddress) ?? []]
       .flat()
-      .map((ip): ClassSample => ({ title: 'any name', endpoint: { kind: 'address', ip, dnsName: 'any.invalid' } })),
-    ...(node === undefined ? [] : [{ title: 'the nodes', endpoint: { kind: 'node', node } } as const]),
+      .map((ip): ClassSample => ({ endpoint: { kind: 'address', ip, dnsName: 'any.invalid' } })),
+    ...(node === undefined ? [] : [{ endpoint: { kind: 'node', node } } as const]),
   ]
-}
-
-/** Completes "the edit would". */
-export function describeChange({ isOpened, direction, subject, peer, ports, protocol }: AccessChange): string {
-  const [client, server] = direction === 'egress' ? [subject, peer] : [peer, subject]
-  const connection = `${client.title} → ${server.title}:${printPortNumbers(ports)}/${protocol}`
-  return `also ${isOpened ? 'open' : 'close'} the ${direction} of ${connection}; edit the policy by hand`
 }

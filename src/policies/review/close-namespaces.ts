@@ -23,7 +23,6 @@ import type { Edited } from '#policies/reconcile/edit-workspace'
 import { editedSince, namespacesEditedSince } from '#policies/reconcile/edited-since'
 import { testedId } from '#policies/review/decide/allow-tested'
 import { applyDecisions, type Decided } from '#policies/review/decide/apply-decisions'
-import type { ChoiceStep, TakenChoices } from '#policies/review/decide/choice-step'
 import { type Choices, chooseItems, reasonsOf } from '#policies/review/decide/choose-items'
 import { takeGroups } from '#policies/review/decide/decide-groups'
 import { expandTested } from '#policies/review/decide/expand-tested'
@@ -199,8 +198,6 @@ function tried(outcome: Outcome, assess: Assessor): Outcome {
   return { ...outcome, items: withTriedChoices(outcome.assessment, outcome.items, assess) }
 }
 
-const choiceSteps: readonly ChoiceStep[] = [takeGroups, takePatternOffers]
-
 /** Takes the choices that change the items of the others, one kind at a time, and lists the items again after each. */
 function takeSteps(first: WriteStage, judged: ReadonlySet<string>): Listed {
   for (let stage = first; ;) {
@@ -212,10 +209,7 @@ function takeSteps(first: WriteStage, judged: ReadonlySet<string>): Listed {
     const shown = setting.shown ?? { listing: listed, ids }
     const before = { ...listed, shown: setting.shown }
     for (const id of setting.ask ?? []) askedItem(before, id)
-    const taken = choiceSteps.reduce<TakenChoices | undefined>(
-      (result, step) => result ?? step(given, before, { ...setting, shown }),
-      undefined,
-    )
+    const taken = takeGroups(given, before, { ...setting, shown }) ?? takePatternOffers(given, before, setting)
     if (taken === undefined) return { ...common, before, shown }
     stage = { given: setting.assess(taken.workspace, judged), setting: { ...setting, shown, ...taken.rest } }
   }

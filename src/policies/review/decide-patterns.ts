@@ -19,8 +19,7 @@ import { allowingRules } from '#policies/items/rule-parts'
 import { type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { isExactPattern, opensNamespace, type Pattern, podEndsOf } from '#policies/patterns/pattern'
 import { type DecisionLine, editDecisions, removeDecisions } from '#policies/reconcile/edit-workspace'
-import type { ChoiceSetting, TakenChoices } from '#policies/review/decide/choice-step'
-import type { Choices } from '#policies/review/decide/choose-items'
+import type { Choices, TakenChoices } from '#policies/review/decide/choose-items'
 import { choosePatterns } from '#policies/review/decide/choose-patterns'
 import type { Listing } from '#policies/review/decide/find-item'
 import { followAcceptances } from '#policies/review/decide/follow-acceptances'
@@ -185,7 +184,7 @@ function waitsAnsweredBy(assessment: ClusterAssessment, stated: readonly StatedP
 export function takePatternOffers(
   given: ClusterAssessment,
   { assessment: { judged }, items }: Listing,
-  setting: ChoiceSetting,
+  setting: Choices & { readonly assess: Assessor },
 ): TakenChoices | undefined {
   const { assess, allow = [], deny = [] } = setting
   const offers = items

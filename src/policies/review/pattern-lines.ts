@@ -2,9 +2,10 @@
 
 import { didYouMean } from '#base/closest-name'
 import { badRequest, QueryError, refuseFlag } from '#diagnosis/context/query-error'
-import { allowedBy } from '#policies/access/access-line'
+import { allowedBy, isNote } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isMissing } from '#policies/assessment/judge-guarantees'
+import { linesOfView } from '#policies/assessment/lines-of-view'
 import { heldNamespacesOf, viewOf } from '#policies/assessment/namespace-view'
 import { platformLineOf } from '#policies/assessment/present-platform'
 import { namespacesWithRulesOf } from '#policies/assessment/stated-cuts'
@@ -16,7 +17,7 @@ import { isWithinPattern } from '#policies/patterns/pattern-scope'
 import { findExample } from '#policies/reach/find-example'
 import { populationOf } from '#policies/reach/population'
 import { removeDecisions } from '#policies/reconcile/edit-workspace'
-import { compiledNamespaceOf, convertedNamespaceOf } from '#policies/reconcile/target-of-files'
+import { convertedNamespaceOf } from '#policies/reconcile/target-of-files'
 import type { Choices } from '#policies/review/decide/choose-items'
 import { inEveryFile } from '#policies/review/decide/in-every-file'
 import { startNamespaces } from '#policies/review/decide/write-heads'
@@ -125,7 +126,7 @@ export function removePattern(
 export function withdrawStated(assessment: ClusterAssessment, stated: StatedPattern, assess: Assessor): Workspace {
   const { workspace, judged } = assessment
   const namespaces = heldNamespacesOf(assessment).filter((name) =>
-    compiledNamespaceOf(workspace, name)?.lines.permits.some(({ facts }) => facts.id === stated.id),
+    linesOfView(viewOf(assessment, name)).some((line) => line.id === stated.id && !isNote(line)),
   )
   // Its exceptions end with it, so that a typed line cannot use them later.
   const exceptions = patternsWith(assessment, 'except').filter(

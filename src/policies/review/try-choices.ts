@@ -31,12 +31,13 @@ import { describeExample } from '#policies/items/codes/guarantee-violated'
 import type { Fact } from '#policies/items/facts'
 import { type Item, type ListedItem, leavesOf, offersOf, verbsOf } from '#policies/items/item'
 import { accessOfBaseline, accessOfPattern } from '#policies/items/pattern-access'
+import { allowText } from '#policies/items/rows/allow-text'
 import { ownersOf } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
 import { portsOfPattern } from '#policies/patterns/port-sets'
-import { allowItems } from '#policies/review/decide/apply-decisions'
 import { writeOffers } from '#policies/review/decide/write-baselines'
+import { writeChoice } from '#policies/review/decide/write-choice'
 import { ownRangesOf } from '#policies/rules/own-ranges'
 import { ConflictRefusal } from '#policies/source/reject-conflicts'
 import { type StatedPattern, statePattern } from '#policies/store/pattern-decisions'
@@ -173,7 +174,8 @@ function tryWrite(
         (current, one) => assess(writeOffers(current, [one], [...current.judged], { assess }), current.judged),
         stated,
       )
-    allowItems(shared, candidates.flatMap(writtenItemsOf), assess)
+    const chosen = { allow: candidates.flatMap(writtenItemsOf), deny: [], routine: [], settled: [] }
+    writeChoice(shared, allowText(shared, shared, chosen).text, assess)
     return 'written'
   } catch (error) {
     if (error instanceof ConflictRefusal) return error

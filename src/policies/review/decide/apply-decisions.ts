@@ -1,13 +1,11 @@
 /** Turns decisions into rows at both ends, and refuses them if they change more than their items. */
 
 import { FlagError } from '#diagnosis/context/query-error'
-import { accessIn, directions } from '#policies/access/access'
+import { accessIn } from '#policies/access/access'
 import { namespacesOfLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { heldViewsOf } from '#policies/assessment/lines-of-view'
-import { viewOf } from '#policies/assessment/namespace-view'
 import { linesWithId } from '#policies/decisions/stored-ends'
-import { openItems } from '#policies/items/codes/rule-open'
 import type { ChosenItem, ListedItem } from '#policies/items/item'
 import { replacesRules } from '#policies/items/join-open-rules'
 import { listItems } from '#policies/items/list-items'
@@ -194,16 +192,6 @@ function storeDecisions(before: Listing, after: ClusterAssessment, chosen: Chose
 /** The message of a note cannot have a line break. */
 function printInOneLine({ effect, remedies }: Surprise): string {
   return `its rule would ${remedies === undefined ? effect : `${effect}. ${remedies.join(' ')}`}`
-}
-
-/** Writes the rules of items that follow from another decision, and that no review lists. */
-export function allowItems(assessment: ClusterAssessment, allow: readonly ChosenItem[], assess: Assessor): Workspace {
-  const closed = new Map([...assessment.judged].map((name) => [name, directions]))
-  const items = [...closed.keys()].flatMap((namespace) =>
-    openItems(viewOf(assessment, namespace), directions).map((item) => ({ ...item, namespace })),
-  )
-  const chosen = { allow, deny: [], remove: [], routine: [], settled: [], lines: [] }
-  return decideItems({ assessment, closed, items }, chosen, assess).workspace
 }
 
 /** Writes the denials of items that the user has not chosen yet. */

@@ -14,8 +14,16 @@ import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { needTitle } from '#policies/needs/need'
 import type { Pattern } from '#policies/patterns/pattern'
 import type { Decisions, StoredDecision } from '#policies/store/decisions'
+import type { Workspace } from '#policies/store/workspace'
 import { asTested, callsMetadataServer, testedId } from './allow-tested'
-import { findAllowedItem, findDecidedItem, findDenialOfSet, findDeniedGroup, type Listing } from './find-item'
+import {
+  findAllowedItem,
+  findDecidedItem,
+  findDenialOfSet,
+  findDeniedGroup,
+  type Listing,
+  type Shown,
+} from './find-item'
 import { type ChosenLine, idsOfLinesIn } from './line-choices'
 import { isRewrite } from './rewrite-excepts'
 
@@ -42,6 +50,9 @@ export type Choices = Readonly<Partial<Record<AnswerVerb, readonly string[] | un
   /** The ids in `allow` that stand for `tested`. They include `all`, unless the user gave that too. */
   readonly testedIds?: ReadonlySet<string> | undefined
 }
+
+/** The files after a choice that changes the items of the others. `rest` are the choices that remain. */
+export type TakenChoices = { readonly workspace: Workspace; readonly rest: Choices & { readonly shown?: Shown } }
 
 const isBulk = (id: string): boolean => id === 'all' || id === 'usual' || id === testedId
 

@@ -34,19 +34,19 @@ import type { LabeledPods } from '#policies/record/pod-groups'
 import { type AddedRow, redeciding } from '#policies/source/choice-text'
 import { endOfLabeledPods } from '#policies/store/labeled-ends'
 import type { Workspace } from '#policies/store/workspace'
-import type { ChoiceSetting, TakenChoices } from './choice-step'
 import { type ChosenGroups, chooseGroups } from './choose-groups'
-import type { Listing } from './find-item'
+import type { Choices, TakenChoices } from './choose-items'
+import type { Listing, Shown } from './find-item'
 import { followAcceptances } from './follow-acceptances'
 import { editGroupLines, updateGroupLines } from './group-lines'
 import { endedWideAcceptances } from './open-questions'
 import { writeChoice } from './write-choice'
 
-/** States and withdraws the groups of a command. The needs are then built anew. */
+/** States and withdraws the groups of a command. The needs are then built anew. `given` lacks the default deny that `listing` may assume. */
 export function takeGroups(
   given: ClusterAssessment,
   listing: Listing,
-  setting: ChoiceSetting,
+  setting: Choices & { readonly assess: Assessor; readonly shown: Shown },
 ): TakenChoices | undefined {
   const groups = chooseGroups(listing, setting)
   if (groups.stated.length + groups.removed.length === 0) return undefined

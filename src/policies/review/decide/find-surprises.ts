@@ -1,4 +1,4 @@
-/** The one comparison of a command: the access before and after its edits, against what its choices have announced. */
+/** The one comparison of a command: the standings before and after its edits, against what its choices have announced. */
 
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
@@ -15,7 +15,6 @@ import type { AllowText } from '#policies/items/rows/allow-text'
 import { selectedWith } from '#policies/items/rule-ends'
 import { type Need, needTitle, ownersOf } from '#policies/needs/need'
 import { editedSince } from '#policies/reconcile/edited-since'
-import { describeChange, indirectChanges } from '#policies/review/access-difference'
 import { isReviewFile } from '#policies/store/decisions'
 import { announcedLosses, announcesGain, rulesNear, sharesEntranceWith } from './announced-effects'
 import type { Chosen } from './choose-items'
@@ -31,7 +30,7 @@ export type Surprise = {
   readonly items: readonly Item[]
 }
 
-/** It evaluates connections, because selectors cannot tell two names with one address apart, nor show a pod's first isolation. */
+/** It evaluates connections, because selectors cannot tell two names with one address apart. */
 export function findSurprises(
   before: ClusterAssessment,
   after: ClusterAssessment,
@@ -55,12 +54,6 @@ export function findSurprises(
       ),
       ...left,
       ...gained.flatMap((need) => (announcesGain(old, own, named, need) ? [] : describeGain(old, own, need))),
-      ...[...indirectChanges(old, next)].map((change) => ({
-        effect: describeChange(change),
-        items: own.flatMap(({ owner, direction, item }) =>
-          owner === change.subject.owner && direction === change.direction ? item : [],
-        ),
-      })),
     ]
   })
   return [...surprises, ...effective.remove.flatMap((item) => describeUnremoved(before, after, item))]
