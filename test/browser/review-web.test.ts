@@ -123,7 +123,7 @@ test('the keys alone close the company, and write the files of the same decision
 
 test('rows are sorted, searched and answered together, and one answer takes the others', async () => {
   const { page } = await open((await serve(newDirectory(), '-n', own)).review)
-  await page.getByLabel('Group by owner').click()
+  await page.getByLabel('Group by team').click()
   await textOf(list(page).locator('h2')).toContain(`Team ${company.namespaces[own].team}`)
   await button(list(page), /regular connections/).click()
   await page.reload()
@@ -143,7 +143,7 @@ test('rows are sorted, searched and answered together, and one answer takes the 
     .last()
     .click({ modifiers: ['Shift'] })
   await page.keyboard.press('b')
-  await button(rows(page).first(), 'Ask the owner').click()
+  await button(rows(page).first(), 'Ask the team').click()
   await answer(page, /^Allow/).click()
   await button(page, 'Summary').click()
   await textOf(page.getByRole('region', { name: 'Replay' }).locator('[data-label^=With] .badge')).toBe(
@@ -189,7 +189,7 @@ test('a team finds its waiting connection, copies its sheet, and writes its answ
 
   const { url } = await serve(directory, '--owner', team)
   const ofTeam = (await open(`${url.origin}/waiting${url.hash}`)).page
-  const heading = ofTeam.getByRole('heading', { name: /for an owner$/ })
+  const heading = ofTeam.getByRole('heading', { name: /for a team$/ })
   const waiting = Number.parseInt(await heading.textContent(), 10)
   await button(rowIn(ofTeam), 'Block').click()
   await textOf(heading).toMatch(new RegExp(`^${waiting - 1} connection`))
@@ -249,7 +249,7 @@ test('saved answers are listed with their date, and each one that the files cont
   const question = page.getByRole('region', { name: 'Contradicted answer' })
   await textOf(question).toMatch(/shop\/db:5432.*The files now allow it\./s)
   await button(page, 'Use my answer').click()
-  await textOf(question).toMatch(/files\.example\.net.*until its owner answers/s)
+  await textOf(question).toMatch(/files\.example\.net.*until its team answers/s)
   await button(page, 'Keep the files as they are').click()
   await button(page, 'Write files').click()
   await textOf(summary(page)).toMatch(/^READY.*Wrote/s)

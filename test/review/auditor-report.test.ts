@@ -8,7 +8,7 @@ const rowOf = (report: string, start: string): string => report.split('\n').find
 
 test.each([
   [[], 'allowed after a wait |'],
-  [['--owner', 'library'], 'answered by its owner, team library'],
+  [['--owner', 'library'], 'answered by team library'],
 ])('after an answer to a wait with the flags %j, the table says "%s"', async (flags, credit) => {
   const { review } = await closedLibrary()
   await review('rare.jsonl', '--ask', rareCall)

@@ -86,7 +86,7 @@ test.each(mistakes)('%s is one cause, which the first command repairs', async (_
   const { code, out } = await pull.check('-o', 'md')
   expect(code).toBe(1)
   expect(out.split('\n')[0].replaceAll('\\', '')).toContain(broken)
-  expect(out).toContain('This check is Portolan')
+  expect(out).toContain('This result is from Portolan')
   expect(out).not.toMatch(/\*\*Also|To decide/)
   expect(/```sh\nportolan policy (\w+)/.exec(out)[1]).toBe(verb)
   expect(await runPrinted(pull, out, 0)).toMatchObject({ code: 0 })

@@ -256,7 +256,7 @@ describe('a wait between two namespaces', () => {
     await review('--owner', 'lab', '--allow', id, '--reason', 'monthly report')
     const { out } = await print('-o', 'markdown')
     expect(out).toContain('monthly report')
-    expect(out).not.toContain('waits for its owner')
+    expect(out).not.toContain('waits for its team')
   })
 
   test('goes on after its client has got a new selector under the same name', async () => {

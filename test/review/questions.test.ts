@@ -132,7 +132,7 @@ test.each([
 test("the reason of an owner's --allow is stored", async () => {
   const { company, closed } = await closedByProposals(intrusion)
   await company.review('--owner', 'data', '--allow', closed.waiting[0].id, '--reason', 'weekly export')
-  expect((await company.print('-o', 'wide')).out).toMatch(/confirmed by its owner: reports.viewer .*weekly\s+export/s)
+  expect((await company.print('-o', 'wide')).out).toMatch(/confirmed by its team: reports.viewer .*weekly\s+export/s)
 })
 
 test('--owner is refused without the directory that has the waits', async () => {

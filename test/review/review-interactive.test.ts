@@ -232,7 +232,7 @@ test.each([
 test.each([
   ['--allow', 'allow it.', 'm', 1],
   ['--allow', 'allow it.', 'f', 0],
-  ['--ask', 'allow it until its owner answers.', 'm', 1],
+  ['--ask', 'allow it until its team answers.', 'm', 1],
 ])('asks again about a saved denial if a pull brings %s (%s), and follows %s', async (flag, effect, key, status) => {
   const directory = newDirectory()
   await type([directory, ...record], 'b', hangUp)

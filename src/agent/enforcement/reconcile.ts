@@ -100,7 +100,7 @@ function restorePins({ memory, isResync, looksForGone, log }: ReconcileInput, da
   if (problem !== undefined && problem.why !== before) log.error(problem.why)
   if (problem === undefined && before !== undefined) log.info('everything is pinned again')
   if (pins > 0) log.warn({ pins }, 'restored missing pins')
-  if (takenOver > 0) log.warn('adopted the interfaces, but not the mode, of another datapath in the same directory')
+  if (takenOver > 0) log.warn('took over the interfaces, but not the mode, of another datapath in the same directory')
 }
 
 const nothingDone: AppliedPlan = { published: 0, unbound: [], failures: new Map() }

@@ -44,7 +44,7 @@ export function addPolicyApply(policy: Command, { io, end }: CommandContext): vo
       'Permit the removal of its default deny; may repeat',
       repeatableOption((text) => (text === '*' ? text : asNamespace(text))),
     )
-    .option('--adopt', "Take over another directory's policies, and delete those that Portolan wrote for none")
+    .option('--adopt', 'Become the owner of the policies in the way, and replace or delete them')
     .option('--older', 'Apply a commit that precedes the one that the cluster has')
     .option('--no-bridge', 'Write the files at once, although calls can fail or pass meanwhile')
     .addOption(

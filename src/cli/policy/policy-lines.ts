@@ -74,7 +74,7 @@ Edit portolan-access.txt, and then run this command. It needs no flows.
 
 A typed line gets its rules, and a deleted line loses them.
 A connection between two namespaces has a line in the file of each.
-A line that starts with wait allows its connection until its owner answers.
+A line that starts with wait allows its connection until its team answers.
 To answer, change that word to allow or deny. To ask again, change it back.
 A new workload needs its workload line, unless DIR or --from has its manifest.
 With status 1, the lines, the policies and the guarantees contradict each other,

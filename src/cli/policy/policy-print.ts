@@ -21,7 +21,7 @@ export function addPolicyPrint(policy: Command, { io, end }: CommandContext): vo
     .addOption(anyClusterOption())
     .action(async (directory: string, flags: DirectoryFlags) => end(await runPrint(io, directory, flags)))
   const from = command.options.find(({ long }) => long === '--from')
-  if (from) from.description = 'An export of the cluster, which the check reads and which is never printed; may repeat'
+  if (from) from.description = 'An export of the cluster, to validate the files; never printed; may repeat'
 }
 
 async function runPrint(io: Io, directory: string, flags: DirectoryFlags): Promise<ExitCode> {

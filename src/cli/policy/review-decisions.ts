@@ -28,7 +28,7 @@ export function addDecisionOptions(command: Command): () => readonly GivenDecisi
   add('deny', 'id', 'Block the connections of an item; may repeat')
   add('never', 'pattern', 'State a guarantee: an assertion that every review tests. It blocks nothing; may repeat')
   add('enforce', 'pattern', 'State a guarantee, and write cluster-wide deny policies for it; may repeat')
-  add('ask', 'id', 'Keep an item working for 30 days, and list it for its owner; may repeat')
+  add('ask', 'id', 'Keep an item working for 30 days, and list it for its team; may repeat')
   add('group', 'pods', 'State that these pods are one application, whose rules cover its next member; may repeat')
   add('except', 'pattern', 'Leave this out of the preceding --never or --enforce, and write no rule; may repeat')
   add(

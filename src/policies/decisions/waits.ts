@@ -57,7 +57,7 @@ export function rejectFutureWaits({ waits }: Decisions, clock: Instant | undefin
   const future = waits.find(({ since }) => clock !== undefined && since > clock + dayMicros)
   if (future !== undefined)
     throw badRequest(
-      `${future.place}: since=${printDay(future.since)} is in the future; write the date on which the owner was asked`,
+      `${future.place}: since=${printDay(future.since)} is in the future; write the date on which the team was asked`,
     )
 }
 

@@ -36,7 +36,7 @@ export const reviewFindings = {
   },
   'review.owner-label-unused': {
     severity: 'warning',
-    meaning: 'No workload or namespace has the label that ownerLabel names, so each namespace is its own owner.',
+    meaning: 'No workload or namespace has the label that ownerLabel names, so each namespace is its own team.',
     fix: 'Correct ownerLabel in .portolan.yaml, or add the label.',
   },
   'review.objects-incomplete': {

@@ -182,8 +182,8 @@ function decisionsBehind(
     verb !== 'wait' || assessment.decisions.waits.some((wait) => wait.id === waitId)
   const lines = [...matching, ...needs.flatMap((need) => allowedLinesOfNeed(assessment, need))].filter(isCurrent)
   const reasons = lines.flatMap(({ verb, by, reason, answeredBy, ...line }) => [
-    ...(verb === 'wait' ? ['waits for its owner', reason ?? []].flat() : [reason ?? waysOfDeciding[by] ?? []].flat()),
-    ...(by === 'answer' && answeredBy !== undefined ? [`answered by its owner, team ${answeredBy}`] : []),
+    ...(verb === 'wait' ? ['waits for its team', reason ?? []].flat() : [reason ?? waysOfDeciding[by] ?? []].flat()),
+    ...(by === 'answer' && answeredBy !== undefined ? [`answered by team ${answeredBy}`] : []),
     ...groupsOfLine(line).map((group) => `for the group ${printAccessEnd(group)}`),
   ])
   const dates = lines.flatMap(({ by, date }) => (by === 'adopted' ? [] : (date ?? [])))

@@ -13,7 +13,7 @@ export function ownerLabelNote({ context, inventory, ownerLabel }: TeamSources):
   const similar = keys.find((key) => key.toLowerCase() === ownerLabel.toLowerCase())
   return [
     reviewFinding('review.owner-label-unused', {
-      message: `no workload or namespace in the input has the label ${ownerLabel}, so each namespace is its own owner`,
+      message: `no workload or namespace in the input has the label ${ownerLabel}, so each namespace is its own team`,
       hint: `correct ownerLabel in .portolan.yaml${similar === undefined ? '' : `; did you mean ${similar}?`}`,
     }),
   ]

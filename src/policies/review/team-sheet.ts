@@ -77,6 +77,6 @@ export function rejectUnknownTeam(evidence: Evidence, readFiles: () => Workspace
     ]),
   ].sort()
   if (teams.includes(owner)) return
-  const hint = didYouMean(owner, teams) ?? `; the owners are ${joinWithLimit(teams, 20)}`
-  throw new QueryError('usage.not-found', `--owner ${owner}: no reviewed workload has this owner${hint}`)
+  const hint = didYouMean(owner, teams) ?? `; the teams are ${joinWithLimit(teams, 20)}`
+  throw new QueryError('usage.not-found', `--owner ${owner}: no reviewed workload belongs to this team${hint}`)
 }

@@ -159,7 +159,7 @@ function layOutWaiting({ waiting }: Review): readonly Block[] {
     const titles = same.map(({ title }) => title)
     return [joinWithLimit(titles, maxNames), owner, since, dueOn]
   })
-  return table('Waiting for an owner', ['Connection', 'Owner', 'Asked on', 'Due on'], rows)
+  return table('Waiting for a team', ['Connection', 'Team', 'Asked on', 'Due on'], rows)
 }
 
 /** Returns one row for each kind of risk. */

@@ -48,6 +48,6 @@ function essential(blocks: readonly Block[]): readonly Block[] {
 /** `home` is the URL of Portolan's repository, if the job knows it. */
 export function layOutAbout(version: string, home: string | undefined): readonly Block[] {
   const source = home === undefined ? 'its release archive' : `its release archive at ${home}`
-  const text = `This check is Portolan ${version}, which finds the calls that a change would cut or open in the network policies. Get the program from ${source}, run the command on your branch, and commit the files that it writes.`
+  const text = `This result is from Portolan ${version}, which finds the calls that a change would cut or open in the network policies. Get the program from ${source}, run the command on your branch, and commit the files that it writes.`
   return essential(field('About', [text]))
 }

@@ -12,7 +12,7 @@ import { type Block, type CodeWords, type FactLine, field } from './layout'
 const answers: Readonly<Record<OtherAnswer, string>> = {
   allowed: 'has allowed it',
   denied: 'has blocked it',
-  waiting: 'is asking its owner',
+  waiting: 'is asking its team',
   taken: 'has taken it',
   declined: 'has declined it',
   none: 'has not allowed it',

@@ -108,7 +108,7 @@ function titleOf({ topic, rows }: Question): string {
     case 'blocked':
       return `${counted(asked.length, 'client')} of one server were blocked on the same day`
     case 'overdue':
-      return `${counted(asked.length, 'connection')} have waited for their owner for more than ${waitDays} days`
+      return `${counted(asked.length, 'connection')} have waited for their team for more than ${waitDays} days`
     case 'unexplained':
       if (asked.length === 1) return asked.map(({ title }) => title).join()
       if (clients.length === 1)
@@ -232,7 +232,7 @@ function textOf(question: Question, answer: Answer, owners: readonly string[]): 
     case 'mixed':
       return `${wordSourceOfProposals(question)}: ${wordProposals(question)}.`
     case 'ask':
-      return `Ask ${owners.length === 1 ? `team ${owners[0]}` : 'their owners'} about ${subject}. Nothing is blocked, and the answer is due in ${waitDays} days.${wordWaitingRules(answer)}${rest}`
+      return `Ask ${owners.length === 1 ? `team ${owners[0]}` : 'their teams'} about ${subject}. Nothing is blocked, and the answer is due in ${waitDays} days.${wordWaitingRules(answer)}${rest}`
     case 'allow':
       return wordAllowing(question, answer)
     default:

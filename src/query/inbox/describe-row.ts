@@ -107,7 +107,7 @@ const verbLabels: Readonly<Record<AnswerVerb, string>> = {
   allow: 'Allow',
   deny: 'Block',
   remove: 'Delete',
-  ask: 'Ask the owner',
+  ask: 'Ask the team',
 }
 
 /** The effects that the plain verb would misstate, or that stand beside another way to allow. */

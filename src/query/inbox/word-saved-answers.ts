@@ -37,7 +37,7 @@ function wordAnswer(answer: JudgedAnswer): Omit<ListedAnswer, 'decisions'> {
 const verbWords: Readonly<Record<SavedAnswer['verb'], string>> = {
   allow: 'Allow',
   deny: 'Block',
-  ask: 'Ask the owner',
+  ask: 'Ask the team',
   remove: 'Remove the rule',
 }
 
@@ -49,7 +49,7 @@ function textOf({ saved, title = saved.title }: JudgedAnswer): string {
 const effects: Readonly<Record<AnswerInFiles, string>> = {
   allow: 'allow it',
   deny: 'block it',
-  ask: 'allow it until its owner answers',
+  ask: 'allow it until its team answers',
 }
 
 function noteOf({ saved: { scope }, fit }: JudgedAnswer): string | null {

@@ -57,6 +57,6 @@ function stepOf({ screen, open, unanswered }: Props, hasDecisions: boolean): Ste
   if (status !== 'ready') return { ...summary, title: 'See why the review is not ready' }
   if (apply.some(({ kind }) => kind === 'commands')) return { ...summary, title: 'Apply the policies' }
   if (waitingCount === 0) return { ...summary, title: 'Nothing needs you' }
-  const title = `${pluralize(waitingCount, 'connection waits', 'connections wait')} for an owner`
+  const title = `${pluralize(waitingCount, 'connection waits', 'connections wait')} for a team`
   return { title, detail: headline, action: 'See who must answer', href: '/waiting' }
 }

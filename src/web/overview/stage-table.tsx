@@ -39,7 +39,7 @@ export function StageTable({
               <thead>
                 <tr>
                   <th>Namespace</th>
-                  <th className="not-narrow">Owner</th>
+                  <th className="not-narrow">Team</th>
                   <th>
                     Status{' '}
                     {canClose && !start.includes('all') && namespaces.some(({ stage }) => stage === 'open') && (

@@ -6,7 +6,7 @@ import type { UncheckedDecisions } from '#query/inbox/review-session'
 
 /** Returns the answers that each of these rows takes. */
 export function answersOfSelection(rows: readonly InboxRow[]): readonly InboxAnswer[] {
-  const labels = { a: 'Allow', b: 'Block', o: 'Ask the owner', t: 'Take the proposals' } as const
+  const labels = { a: 'Allow', b: 'Block', o: 'Ask the team', t: 'Take the proposals' } as const
   return (['a', 'b', 'o', 't'] as const).flatMap((letter) => {
     const isMeant = (answer: InboxAnswer): boolean => (letter === 't' ? answer.isProposed : answer.letter === letter)
     const answers = rows.flatMap((row) => row.answers.find(isMeant) ?? [])

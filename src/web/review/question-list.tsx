@@ -45,7 +45,7 @@ export function QuestionList({
           onChange={(event) => onListing({ ...listing, search: event.target.value })}
         />
         <Checkbox
-          label="Group by owner"
+          label="Group by team"
           isOn={listing.isByOwner}
           onChange={(isByOwner) => onListing({ ...listing, isByOwner })}
         />

@@ -69,8 +69,7 @@ export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
       {isEdit && changes}
       {screen.waitingCount > 0 && (
         <Link className="link wraps" href="/waiting">
-          {pluralize(screen.waitingCount, 'connection waits', 'connections wait')} for an owner. Send each team its
-          sheet.
+          {pluralize(screen.waitingCount, 'connection waits', 'connections wait')} for a team. Send each team its sheet.
         </Link>
       )}
       {!screen.lacksWorkloads && (

@@ -35,7 +35,7 @@ function Waiting({ screen, isCurrent }: { readonly screen: Screen; readonly isCu
         <div className="spacer">
           <h2>
             {hasFiles
-              ? `${pluralize(waitingCount - answered, 'connection waits', 'connections wait')} for an owner`
+              ? `${pluralize(waitingCount - answered, 'connection waits', 'connections wait')} for a team`
               : 'Waiting'}
           </h2>
           <p className="muted">A waiting connection keeps working. Once its answer is overdue, the review fails.</p>

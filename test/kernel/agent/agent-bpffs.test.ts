@@ -225,7 +225,7 @@ for (const hooks of ['tcx', 'clsact'] as const)
       await world.start({ mode: 'enforce' })
       await world.advance(5)
       expect(world.logged.join()).toMatch(
-        /adopted the interfaces, but not the mode, of another datapath in the same directory/,
+        /took over the interfaces, but not the mode, of another datapath in the same directory/,
       )
       expect(egress()?.state).toBe('Applied')
       expect(verdicts()).toEqual({ egress: true, ingress: false })

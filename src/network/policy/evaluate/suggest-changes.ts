@@ -42,7 +42,7 @@ function adviseAllow(
     ? [before]
     : [
         before,
-        `or have a NetworkPolicy select ${describeEndpoint(directionRules.subject.endpoint)} for ${direction} and allow it, which overrides the baseline`,
+        `or have a NetworkPolicy select ${describeEndpoint(directionRules.subject.endpoint)} for ${direction} and allow it, which overrides the Baseline tier`,
       ]
 }
 

@@ -50,7 +50,7 @@ export function askedItem(review: Listing, id: string): ListedItem {
       withFlags: `allow it with --allow ${id}`,
       withoutFlags: 'allow it instead',
     })
-  const problem = `only the narrow rule of a connection can wait for its owner, so ${item.title}`
+  const problem = `only the narrow rule of a connection can wait for its team, so ${item.title}`
   throw new FlagError(`--ask ${id}: ${problem} takes its listed flags`, `${problem} needs another answer`)
 }
 
@@ -160,7 +160,7 @@ function confirmationLines({ items, assessment }: Listing, choices: Choices): re
       line: printDecision({
         verb: 'accept',
         id: itemId('fragile', namespace, `confirmed ${id}`),
-        subject: `${assessment.owner === undefined ? 'allowed after a wait' : 'confirmed by its owner'}: ${title}`,
+        subject: `${assessment.owner === undefined ? 'allowed after a wait' : 'confirmed by its team'}: ${title}`,
         reason: reasons.get(id),
       }),
     }))

@@ -65,13 +65,13 @@ function wordDecision({ verb, by, date, owner, answeredBy }: AccessLine): string
   const day = date === undefined ? '' : ` on ${date}`
   if (verb === 'deny') return `Blocked${day}.`
   if (verb === 'wait')
-    return `${owner === undefined ? 'Its owner' : `Team ${owner}`} was asked${day}. It works until the answer.`
+    return `${owner === undefined ? 'Its team' : `Team ${owner}`} was asked${day}. It works until the answer.`
   switch (by) {
     case 'bulk':
       return `Allowed${day}, with the regular traffic.`
     case 'answer': {
       const team = answeredBy ?? owner
-      return `Allowed${day}, as the answer of ${team === undefined ? 'its owner' : `team ${team}`}.`
+      return `Allowed${day}, as the answer of ${team === undefined ? 'its team' : `team ${team}`}.`
     }
     case 'baseline':
       return `Allowed${day}, by a rule that all namespaces share.`
