@@ -41,7 +41,7 @@ async function importedMill(more: Readonly<Record<string, string>> = {}): Promis
     ].join('---\n'),
     ...more,
   })
-  expect(await mill.run('policy', 'import', '.')).toMatchObject({ code: 0 })
+  expect(await mill.prepare('policy', 'import', '.')).toMatchObject({ code: 0 })
   mill.merge()
   return mill
 }

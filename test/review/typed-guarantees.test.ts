@@ -17,7 +17,7 @@ async function compiledMill(lines: string, more: Readonly<Record<string, string>
     'portolan-access.txt': `namespace mill\n${lines}\n`,
     ...more,
   })
-  expect(await mill.run('policy', 'compile', '.')).toMatchObject({ code: 0 })
+  expect(await mill.prepare('policy', 'compile', '.')).toMatchObject({ code: 0 })
   return mill
 }
 

@@ -50,7 +50,7 @@ async function importedMill(): Promise<Repository> {
       ),
     ].join('---\n'),
   })
-  expect(await mill.run('policy', 'import', '.')).toMatchObject({ code: 0 })
+  expect(await mill.prepare('policy', 'import', '.')).toMatchObject({ code: 0 })
   mill.merge()
   return mill
 }

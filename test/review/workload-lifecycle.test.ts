@@ -28,7 +28,7 @@ async function closedMill(more: Readonly<Record<string, string>> = {}): Promise<
     'policies/mill/portolan-access.txt': `namespace mill\n${line}\n`,
     'policies/store/portolan-access.txt': `namespace store\n${line}\n`,
   })
-  expect(await mill.run('policy', 'compile', '.')).toMatchObject({ code: 0 })
+  expect(await mill.prepare('policy', 'compile', '.')).toMatchObject({ code: 0 })
   // A review that has a record writes the evidence into the comment of a rule.
   for (const [path, text] of Object.entries(mill.tree()))
     mill.write(path, text.replace(/(store\/silo:5432) \[review/, '$1: 4 connections on 2027-01-05 [review'))

@@ -8,6 +8,7 @@ import { parse, stringify } from 'yaml'
 import { ownerNamed, withOwner } from '#policies/apply/ownership'
 import { readTree } from './read-tree'
 import { runWords } from './run-words'
+import { shareSetup } from './shared-setup'
 
 export const remote = 'git.example.org/deploy'
 
@@ -34,6 +35,8 @@ export function clusterCase(name?: string) {
     const { code, out, err } = await runWords(['policy', ...words])
     return { code, out, text: (out + err).replaceAll(`${root}/`, '').replaceAll(root, '.').replaceAll(/\s+/g, ' ') }
   }
+  /** For a command that only prepares the test. */
+  const prepare = (line: string) => shareSetup(top, [line], () => policy(line))
   const files = (): Record<string, string> =>
     Object.fromEntries(Object.entries(readTree(root)).filter(([file]) => !file.startsWith('.git/')))
 
@@ -50,5 +53,5 @@ export function clusterCase(name?: string) {
     write(`../${uid}.yaml`, [...namespaces, ...objects].map((object) => stringify(object)).join('---\n'))
     return `./../${uid}.yaml`
   }
-  return { path, read, write, git, policy, files, exportCluster }
+  return { path, read, write, git, policy, prepare, files, exportCluster }
 }

@@ -7,6 +7,7 @@ import type { End, Pod } from './plain-network-policy'
 import { allows, parsePolicies } from './plain-network-policy'
 import { readTree } from './read-tree'
 import { runWords } from './run-words'
+import { shareSetup } from './shared-setup'
 
 export const app = (name: string): string => `{podSelector: {matchLabels: {app: ${name}}}}`
 
@@ -72,6 +73,7 @@ export function repositoryWith(files: Readonly<Record<string, string>>) {
   for (const [file, text] of Object.entries(files)) write(file, text)
   merge()
   const read = (file: string): string => readFileSync(path(file), 'utf8')
+  const run = (...words: string[]) => runWords(words.map((word) => (/^\.\.?(?:\/|$)/.test(word) ? path(word) : word)))
   return {
     path,
     write,
@@ -84,7 +86,9 @@ export function repositoryWith(files: Readonly<Record<string, string>>) {
       read(file)
         .split('\n')
         .filter((line) => line.startsWith(`${verb} `)),
-    run: (...words: string[]) => runWords(words.map((word) => (/^\.\.?(?:\/|$)/.test(word) ? path(word) : word))),
+    run,
+    /** For a command that only prepares the test. */
+    prepare: (...words: string[]) => shareSetup(top, words, () => run(...words)),
   }
 }
 

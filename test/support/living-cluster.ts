@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import { runWords } from './run-words'
+import { shareSetup } from './shared-setup'
 
 export const inOneLine = (text: string): string => text.replace(/\s+/g, ' ')
 
@@ -48,7 +49,8 @@ export function livingCluster() {
     policiesText,
     /** Closes the namespace, and lets `notify` call the internet on port 443. */
     async close(): Promise<void> {
-      const { code, err } = await review('--start', 'all', '--allow', 'usual', '--allow', 'e233c215')
+      const words = ['--start', 'all', '--allow', 'usual', '--allow', 'e233c215']
+      const { code, err } = await shareSetup(root, words, () => review(...words))
       expect(code, err).toBe(0)
     },
     addFile: (name: string): void => cpSync(path(name), path(`work/library/${name}`)),

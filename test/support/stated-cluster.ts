@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { type ClusterSketch, flowsOf, objectsOf } from './cluster-sketch'
 import { runWords } from './run-words'
+import { shareSetup } from './shared-setup'
 
 /** `options` are added to each review. */
 export function statedCluster(sketch: ClusterSketch, ...options: string[]) {
@@ -55,11 +56,12 @@ export function statedCluster(sketch: ClusterSketch, ...options: string[]) {
     read: (file: string) => readFileSync(path(file), 'utf8'),
     copyPolicies: (to: string) => cpSync(path('policies'), path(to), { recursive: true }),
     /** Closes every namespace, and accepts what the short record lacks. */
-    async close(...words: string[]) {
-      const { items } = await review('--start', 'all', '--allow', 'usual', ...words)
-      const accepted = items.filter(({ kind }) => kind === 'unseen').flatMap(({ id }) => ['--allow', id])
-      return review(...accepted)
-    },
+    close: (...words: string[]) =>
+      shareSetup(root, ['close', options, words], async () => {
+        const { items } = await review('--start', 'all', '--allow', 'usual', ...words)
+        const accepted = items.filter(({ kind }) => kind === 'unseen').flatMap(({ id }) => ['--allow', id])
+        return review(...accepted)
+      }),
     /** The exit status of `policy eval` under the files. */
     async evaluate(client: string, server: string, ...words: string[]) {
       return (
