@@ -2,6 +2,16 @@
  * The system tests that only `--all` and `--long` run: long suites of the parts that seldom change.
  * A file that is not listed here runs by default. A pattern can have wildcards only at its end.
  */
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { root } from './setup.mjs'
+
+/** The files of which the default suites run only a sample. The long suites run them again, whole. */
+export function listSampledTests() {
+  return readdirSync(join(root, 'test'), { recursive: true })
+    .map((path) => `test/${path.replaceAll('\\', '/')}`)
+    .filter((path) => path.endsWith('.test.ts') && readFileSync(join(root, path), 'utf8').includes("support/variants'"))
+}
 
 /** Pure tests with random or recorded input, which run in the background. */
 export const longBackgroundTests = [

@@ -15,6 +15,8 @@ const longestTests = [
   'test/review/review-history.property.test.ts',
   'test/review/review-merges.property.test.ts',
   'test/review/review.property.test.ts',
+  'test/check/entrances-agree.test.ts',
+  'test/review/review-company.test.ts',
 ]
 
 export class LongestFirst extends BaseSequencer {

@@ -9,7 +9,7 @@ import { existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs
 import { getPriority, setPriority, tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { compileSource } from './compiled-source.mjs'
-import { longBackgroundTests, longSystemTests } from './long-tests.mjs'
+import { listSampledTests, longBackgroundTests, longSystemTests } from './long-tests.mjs'
 import { buildProgram, installPackages, installSystemTools, root, runShown, say } from './setup.mjs'
 import { printTimes } from './test-times.mjs'
 
@@ -81,6 +81,8 @@ installPackages()
 buildProgram()
 // Compiling does not pay for a few files, whose stack traces then name the source. It has been tested only on Linux.
 if (filters.length === 0 && process.platform === 'linux') process.env.PORTOLAN_TEST_SOURCE ??= await compileSource()
+const isDefaultSuite = filters.length === 0 && [...flags].every((flag) => flag === '--fast' || flag === '--system')
+if (isDefaultSuite) process.env.PORTOLAN_SAMPLE_VARIANTS = '1'
 const results = await Promise.all(
   chosenRuns().map((run) => (run.isBackground ? runInBackground(run) : runProjects(run))),
 )
@@ -158,9 +160,14 @@ function chosenRuns() {
 function systemRuns(runs) {
   const narrowed = (more) => runs.map((run) => ({ ...run, filters: [...run.filters, ...more] }))
   const everyBackgroundTest = backgroundTests.map(including)
-  if (flags.has('--all')) return [slowRun(), backgroundRun(everyBackgroundTest), ...runs]
+  const sampled = listSampledTests()
+  if (flags.has('--all')) return [slowRun(), backgroundRun([...everyBackgroundTest, ...sampled]), ...runs]
   if (flags.has('--long')) {
-    return [slowRun(), backgroundRun(longBackgroundTests), ...narrowed(longSystemTests.map(including))]
+    return [
+      slowRun(),
+      backgroundRun([...longBackgroundTests, ...sampled]),
+      ...narrowed([...longSystemTests.map(including), ...sampled]),
+    ]
   }
   return [
     backgroundRun([...everyBackgroundTest, ...longBackgroundTests.map(excluding)]),

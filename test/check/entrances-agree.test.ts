@@ -1,5 +1,5 @@
 /** `explain`, `check`, `policy eval` and `path` agree on every call to an address that a node translates. */
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { statusesOf } from '../support/call-statuses'
 import { stock, till } from '../support/cilium-shop'
 import {
@@ -10,6 +10,7 @@ import {
   platforms,
   podsOf,
 } from '../support/entrance-cluster'
+import { combinations } from '../support/variants'
 
 const ports = [{ port: stock.port }]
 const ingress = (...rules: readonly object[]): object =>
@@ -33,23 +34,22 @@ const clients = [
   { source: 'node/n3', clientNode: 1 },
 ]
 
-describe.each(Object.keys(platforms) as (keyof typeof platforms)[])('%s', (platform) => {
-  test.each(Object.entries(addresses))('%s', { timeout: 120_000 }, (_kind, address) => {
-    const disagreements: string[] = []
-    const seen = new Set<string>()
-    for (const externalTrafficPolicy of ['Cluster', 'Local'])
-      for (const { source, clientNode } of clients)
-        for (const [rule, policies] of Object.entries(rules)) {
-          const objects = entranceCluster({ platform, address, clientNode, service: { externalTrafficPolicy } })
-          const statuses = statusesOf([...objects, ...policies], source, address)
-          const distinct = new Set(Object.values(statuses))
-          if (distinct.size > 1)
-            disagreements.push(
-              `${externalTrafficPolicy}, ${source} (n${clientNode}), ${rule}: ${JSON.stringify(statuses)}`,
-            )
-          for (const status of distinct) seen.add(status)
-        }
-    expect(disagreements).toEqual([])
-    expect([...seen]).toContain('failed')
-  })
+test.each(combinations(Object.keys(platforms), Object.keys(addresses)))('%s: %s', (platform, kind) => {
+  const address = addresses[kind]
+  const disagreements: string[] = []
+  const seen = new Set<string>()
+  for (const externalTrafficPolicy of ['Cluster', 'Local'])
+    for (const { source, clientNode } of clients)
+      for (const [rule, policies] of Object.entries(rules)) {
+        const objects = entranceCluster({ platform, address, clientNode, service: { externalTrafficPolicy } })
+        const statuses = statusesOf([...objects, ...policies], source, address)
+        const distinct = new Set(Object.values(statuses))
+        if (distinct.size > 1)
+          disagreements.push(
+            `${externalTrafficPolicy}, ${source} (n${clientNode}), ${rule}: ${JSON.stringify(statuses)}`,
+          )
+        for (const status of distinct) seen.add(status)
+      }
+  expect(disagreements).toEqual([])
+  expect([...seen]).toContain('failed')
 })

@@ -8,6 +8,7 @@ import { answerQuestion } from '#query/dependency/answer-question'
 import { parseQuestion } from '#query/dependency/parse-question'
 import { type App, coreDns, deployment, node, object, till } from '../support/cilium-shop'
 import { networkPolicy, outsideClient, platforms } from '../support/entrance-cluster'
+import { combinations } from '../support/variants'
 
 const proxy: App = { namespace: 'edge', name: 'proxy', ip: '10.42.2.8', port: 8080, labels: { app: 'proxy' } }
 const url = 'http://till.example.com/'
@@ -86,38 +87,37 @@ function severityOfCheck(context: Context): string | undefined {
   )?.severity
 }
 
-describe.each(Object.keys(platforms) as Platform[])('%s', (platform) => {
-  test.each(Object.entries(entrances))('%s', (_name, entrance) => {
-    for (const [rule, policies] of Object.entries(rules)) {
-      const context = contextOf(platform, entrance, policies)
-      const pathsOf = (source: string) => entrance.addresses.map((to) => queryPath(context, { source, to }).status)
-      const ofAnyone = pathsOf(outsideClient)
-      // The last address is in the subnet of the nodes, and belongs to none.
-      const ofAll = [ofAnyone, pathsOf('81.2.69.9'), pathsOf('172.20.0.77')]
-      const closedWays = entrance.addresses.filter((_to, at) => ofAll.every((one) => one[at] === 'failed'))
-      const [status, severity] =
-        closedWays.length === entrance.addresses.length
-          ? ['failed', 'error']
-          : closedWays.length > 0
-            ? ['unknown', rule === 'nobody' ? 'error' : 'warning']
-            : [
-                ofAnyone.includes('failed')
-                  ? 'warning'
-                  : ofAnyone.includes('unknown') && rule !== 'no policy'
-                    ? 'unknown'
-                    : 'ok',
-                undefined,
-              ]
-      const found = { status: explain(context).status, severity: severityOfCheck(context) }
-      expect
-        .soft({ rule, ...found })
-        .toEqual({ rule, status: rule === 'nobody' && closedWays.length > 0 ? 'failed' : status, severity })
-      const ofUrl = explain(context, outsideClient).status
-      if (closedWays.length === entrance.addresses.length) expect.soft([rule, ofUrl]).toEqual([rule, 'failed'])
-      if (ofAnyone.every((one) => one === 'ok')) expect.soft([rule, ofUrl]).toEqual([rule, 'ok'])
-      if (ofAnyone.includes('failed')) expect.soft([rule, ofUrl]).not.toEqual([rule, 'ok'])
-    }
-  })
+test.each(combinations(Object.keys(platforms) as Platform[], Object.keys(entrances)))('%s: %s', (platform, name) => {
+  const entrance = entrances[name]
+  for (const [rule, policies] of Object.entries(rules)) {
+    const context = contextOf(platform, entrance, policies)
+    const pathsOf = (source: string) => entrance.addresses.map((to) => queryPath(context, { source, to }).status)
+    const ofAnyone = pathsOf(outsideClient)
+    // The last address is in the subnet of the nodes, and belongs to none.
+    const ofAll = [ofAnyone, pathsOf('81.2.69.9'), pathsOf('172.20.0.77')]
+    const closedWays = entrance.addresses.filter((_to, at) => ofAll.every((one) => one[at] === 'failed'))
+    const [status, severity] =
+      closedWays.length === entrance.addresses.length
+        ? ['failed', 'error']
+        : closedWays.length > 0
+          ? ['unknown', rule === 'nobody' ? 'error' : 'warning']
+          : [
+              ofAnyone.includes('failed')
+                ? 'warning'
+                : ofAnyone.includes('unknown') && rule !== 'no policy'
+                  ? 'unknown'
+                  : 'ok',
+              undefined,
+            ]
+    const found = { status: explain(context).status, severity: severityOfCheck(context) }
+    expect
+      .soft({ rule, ...found })
+      .toEqual({ rule, status: rule === 'nobody' && closedWays.length > 0 ? 'failed' : status, severity })
+    const ofUrl = explain(context, outsideClient).status
+    if (closedWays.length === entrance.addresses.length) expect.soft([rule, ofUrl]).toEqual([rule, 'failed'])
+    if (ofAnyone.every((one) => one === 'ok')) expect.soft([rule, ofUrl]).toEqual([rule, 'ok'])
+    if (ofAnyone.includes('failed')) expect.soft([rule, ofUrl]).not.toEqual([rule, 'ok'])
+  }
 })
 
 describe('a controller that admits the pods of every namespace', () => {

@@ -11,6 +11,7 @@ import {
   policy,
   repositoryWith,
 } from '../support/handwritten-mill'
+import { variants } from '../support/variants'
 import { describeLab } from './describe-lab'
 import { useRenderTools } from './repository-fixtures'
 
@@ -76,7 +77,7 @@ function repositoryOf(files: Files, rendered: readonly string[] = []) {
 describeLab('an import', () => {
   useRenderTools()
 
-  test.each(['.', './clusters/prod', './overlays/prod', './base'])(
+  test.each(variants(2, ['.', './base', './clusters/prod', './overlays/prod']))(
     'of %s takes the policies that Flux deploys, and leaves its own',
     async (directory) => {
       const files = {

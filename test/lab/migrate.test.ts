@@ -6,6 +6,7 @@ import { expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { type ClusterCase, clusterCase, remote } from '../support/cluster-cases'
 import { runWords } from '../support/run-words'
+import { variants } from '../support/variants'
 import { describeLab } from './describe-lab'
 import { useRenderTools } from './repository-fixtures'
 
@@ -95,7 +96,7 @@ describeLab('policy migrate', () => {
     },
   )
 
-  test.each(Object.keys(layouts) as Layout[])(
+  test.each(variants(2, Object.keys(layouts) as Layout[]))(
     'follows the commands that a refused write prints: %s',
     async (layout) => {
       const { policy, path } = clusterCase(`written-by-0.14/${layout}`)
@@ -136,7 +137,7 @@ describeLab('policy migrate', () => {
     expect(repository.files()).toEqual(after)
   })
 
-  test.each(Object.keys(layouts) as Layout[])('leaves no applied policy to change: %s', async (layout) => {
+  test.each(variants(2, Object.keys(layouts) as Layout[]))('leaves no applied policy to change: %s', async (layout) => {
     const original = clusterCase(`written-by-0.14/${layout}`)
     const repository = await migrated(layout)
     expect(await repository.policy('compile ./')).toMatchObject({ code: 0 })

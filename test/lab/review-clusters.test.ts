@@ -8,6 +8,7 @@ import { checkRepository } from '../../src/sources/repository/check-repository'
 import { openBroker } from '../broker/running-broker'
 import { pageWithChart, playPage } from '../docs/play-page'
 import { policiesOfApply } from '../support/printed-stream'
+import { runsEveryVariant, variants } from '../support/variants'
 import { describeLab } from './describe-lab'
 import { useRenderTools } from './repository-fixtures'
 import { clusterNames, layouts, recordOf, twoClusters } from './two-clusters'
@@ -66,7 +67,10 @@ describeLab('a repository with two clusters', () => {
     expect([code, err]).toEqual([2, expect.stringMatching(/It is the cluster of \S*policies\/production/)])
   })
 
-  test.each(Object.keys(layouts))('%s: both clusters close, and neither changes the other', async (layout) => {
+  const closedLayouts = runsEveryVariant
+    ? Object.keys(layouts)
+    : ['Argo CD with a kustomization', 'Argo CD without a root', 'Flux with suffixes']
+  test.each(closedLayouts)('%s: both clusters close, and neither changes the other', async (layout) => {
     const { close, daily, review, run } = twoClusters(layout)
     expect(await close('staging')).toMatchObject({
       err: '',
@@ -90,27 +94,30 @@ describeLab('a repository with two clusters', () => {
     }
   })
 
-  test.each(['Argo CD', 'Flux with suffixes'])('%s: production gets the answers of staging', async (layout) => {
-    const { close, daily, path } = twoClusters(layout)
-    await close('staging')
-    const like = (...more: string[]) => daily('production', '--like', path('repo/clusters/staging'), ...more)
-    const { questions, items } = await like('--start', 'all')
-    const titlesOf = (topic: string): string[] =>
-      questions
-        .filter((question) => question.topic === topic)
-        .flatMap((question) => question.items)
-        .map((id) => items.find((item) => item.id === id).title.replaceAll('-production', ''))
-    expect([questions[0].topic, ...['unexplained', 'like', 'elsewhere'].map(titlesOf)]).toEqual([
-      'unexplained',
-      ['front/kiosk → tickets/db:5432'],
-      ['tickets/api → mail/sender:8080', 'tickets/api → pay.example.com:443'],
-      ['mail/sender → tickets/api:8080'],
-    ])
-    const staging = await daily('staging')
-    const offered = questions.filter(({ topic }) => topic === 'elsewhere').flatMap(({ choices }) => choices[0].args)
-    expect(await like('--start', 'all', '--allow', 'usual', ...offered)).toMatchObject({ err: '' })
-    expect(await daily('staging')).toEqual(staging)
-  })
+  test.each(variants(1, ['Argo CD', 'Flux with suffixes']))(
+    '%s: production gets the answers of staging',
+    async (layout) => {
+      const { close, daily, path } = twoClusters(layout)
+      await close('staging')
+      const like = (...more: string[]) => daily('production', '--like', path('repo/clusters/staging'), ...more)
+      const { questions, items } = await like('--start', 'all')
+      const titlesOf = (topic: string): string[] =>
+        questions
+          .filter((question) => question.topic === topic)
+          .flatMap((question) => question.items)
+          .map((id) => items.find((item) => item.id === id).title.replaceAll('-production', ''))
+      expect([questions[0].topic, ...['unexplained', 'like', 'elsewhere'].map(titlesOf)]).toEqual([
+        'unexplained',
+        ['front/kiosk → tickets/db:5432'],
+        ['tickets/api → mail/sender:8080', 'tickets/api → pay.example.com:443'],
+        ['mail/sender → tickets/api:8080'],
+      ])
+      const staging = await daily('staging')
+      const offered = questions.filter(({ topic }) => topic === 'elsewhere').flatMap(({ choices }) => choices[0].args)
+      expect(await like('--start', 'all', '--allow', 'usual', ...offered)).toMatchObject({ err: '' })
+      expect(await daily('staging')).toEqual(staging)
+    },
+  )
 
   test('--like is suggested once the other cluster has been reviewed, and refuses the root', async () => {
     const { close, daily, run, path } = twoClusters()

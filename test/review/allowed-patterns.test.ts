@@ -3,6 +3,7 @@ import { printDecisionFlags } from '#query/review/given-decisions'
 import { type ClusterSketch, deployment } from '../support/cluster-sketch'
 import { call, closed, decisions, policyText, shop } from '../support/stated-cases'
 import { statedCluster } from '../support/stated-cluster'
+import { combinations } from '../support/variants'
 
 test('a call that staging has learned takes one command in production, and the daily job stays quiet', async () => {
   const learned: ClusterSketch = { ...shop, calls: [...shop.calls, ['shop/web', 'payments/gateway', 8080, [9]]] }
@@ -52,19 +53,21 @@ test('it isolates no pod of an open namespace, and gets its rules when that is c
   expect(await cluster.evaluate('shop/web', 'payments/gateway:8080')).toBe(0)
 })
 
-test.each([
+const patterns = [
   ['shop/app=web -> 10.20.0.0/22:5432', 'shop/web', '10.20.3.9:5432', '10.20.4.1:5432'],
   ['shop/web -> internet:443', 'shop/web', '203.0.114.9:443', '10.20.4.1:443'],
   ['shop/* -> nodes:10250', 'shop/api', '192.168.7.1:10250', '192.168.7.2:10250'],
   ['* -> payments/db:6000-7000', 'shop/stock', 'payments/db:6500', 'payments/db:7001'],
-])('%s opens its servers, adds no item, and is undone', async (pattern, client, inside, outside) => {
-  for (const options of [[], ['--semantics', 'cilium']]) {
-    const { review, evaluate } = await closed(shop, ...options)
-    expect(await review('--allow', pattern, '--fail-on', 'unused')).toMatchObject({ code: 0, items: [] })
-    expect([await evaluate(client, inside), await evaluate(client, outside)]).toEqual([0, 1])
-    expect(await review('--remove', pattern)).toMatchObject({ code: 0, items: [] })
-    if (!pattern.includes('nodes')) expect(await evaluate(client, inside)).toBe(1)
-  }
+]
+
+test.each(
+  combinations(patterns, [[], ['--semantics', 'cilium']]).map(([row, options]) => [row[0], options, ...row.slice(1)]),
+)('%s opens its servers, adds no item, and is undone, with %j', async (pattern, options, client, inside, outside) => {
+  const { review, evaluate } = await closed(shop, ...options)
+  expect(await review('--allow', pattern, '--fail-on', 'unused')).toMatchObject({ code: 0, items: [] })
+  expect([await evaluate(client, inside), await evaluate(client, outside)]).toEqual([0, 1])
+  expect(await review('--remove', pattern)).toMatchObject({ code: 0, items: [] })
+  if (!pattern.includes('nodes')) expect(await evaluate(client, inside)).toBe(1)
 })
 
 test('under Cilium, a wildcard name gets a rule with its lookup, and can be an exception to a guarantee', async () => {

@@ -2,13 +2,14 @@
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { type ClusterCase, clusterCase, remote } from '../support/cluster-cases'
+import { variants } from '../support/variants'
 
 const marker = 'policies/portolan-cluster.txt'
 const guarantee = 'format 3\nnever shop/* -> internet\n'
 
 async function compiledPlain(): Promise<ClusterCase> {
   const repository = clusterCase('plain')
-  expect(await repository.policy('compile ./policies')).toMatchObject({ code: 0 })
+  expect(await repository.prepare('compile ./policies')).toMatchObject({ code: 0 })
   return repository
 }
 
@@ -90,7 +91,7 @@ describe('the marker', () => {
   })
 })
 
-describe.each(['./', './policies', './policies/shop', './apps/shop'])('with the DIR %s', (directory) => {
+describe.each(variants(2, ['./policies/shop', './apps/shop', './', './policies']))('with the DIR %s', (directory) => {
   test('a policy beside the workloads that admits a blocked call gives status 1, and is not edited', async () => {
     const repository = await compiledPlain()
     addOpenPolicy(repository, 'apps/shop')

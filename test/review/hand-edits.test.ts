@@ -2,6 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { closedSource, ofPay, ofShop, sourceSketch } from '../support/closed-source'
+import { combinations } from '../support/variants'
 
 const ofDb = 'policies/shop/shop.db-deployment.networkpolicy.yaml'
 const ruleForWeb =
@@ -232,7 +233,7 @@ describe('a write besides policy compile', () => {
     { command: 'a review', write: (shop: Shop) => shop.review('--allow', 'shop/mail -> shop/api:9090') },
   ]
 
-  test.each(edits.flatMap((edit) => writes.map((write) => ({ ...edit, ...write }))))(
+  test.each(combinations(edits, writes).map(([edit, write]) => ({ ...edit, ...write })))(
     '$command writes nothing after $name',
     async ({ edit, write, message }) => {
       const shop = await closedSource()

@@ -32,6 +32,7 @@ import { openEntryDirectory } from '#sources/policies/open-entry-directory'
 import { fuzzFactor, type Random, randomOf, seedOfRun } from '../random/random'
 import { allows, type Pod, parsePolicies } from '../support/plain-network-policy'
 import { quietIo, runWords } from '../support/run-words'
+import { runsEveryVariant } from '../support/variants'
 
 const top = mkdtempSync(join(tmpdir(), 'portolan-other-directories-'))
 afterAll(() => rmSync(top, { recursive: true }))
@@ -275,7 +276,7 @@ async function listOutdatedFiles(root: string): Promise<readonly string[]> {
 test('a command on one connection has the files and the verdict of the whole directory', async () => {
   const codes = new Set<number>()
   writeManifests()
-  for (let seed = seedOfRun(); seed < seedOfRun() + 12 * fuzzFactor; seed++) {
+  for (let seed = seedOfRun(); seed < seedOfRun() + (runsEveryVariant ? 12 : 5) * fuzzFactor; seed++) {
     const random = randomOf(seed)
     const calls = await writeDirectory(random)
     // The default denies lack the copy of a stray guarantee.

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { call, choiceOf, db, reviewed, web } from '../simulation/small-shop'
 import { manifestsOf, printObjects } from '../simulation/world-objects'
 import { expandLines } from '../support/stored-lines'
+import { variants } from '../support/variants'
 
 /** Returns a closed shop with one outside client. `verb` decides about the other clients of its load balancer. */
 async function closedShop({ platform = 'calico', client, verb = 'deny', policy }) {
@@ -66,13 +67,15 @@ async function reviewChange(shop, itemCode = 'connection-unknown', ...flags) {
   return { code, cut }
 }
 
-test.each([
-  ['calico', 'office', 'Local', 'Cluster', '10.30.0.5'],
-  ['cilium', 'office', 'Local', 'Cluster', '10.30.0.5'],
-  ['calico', 'office', 'Local', undefined, '10.30.0.5'],
-  ['calico', 'nodes', 'Cluster', 'Local', 'the nodes'],
-  ['cilium', 'nodes', 'Cluster', 'Local', 'the nodes'],
-])('on %s, a rule for the %s does not survive a change from %s to %s', async (platform, client, policy, next, name) => {
+test.each(
+  variants(2, [
+    ['calico', 'office', 'Local', undefined, '10.30.0.5'],
+    ['cilium', 'nodes', 'Cluster', 'Local', 'the nodes'],
+    ['calico', 'office', 'Local', 'Cluster', '10.30.0.5'],
+    ['cilium', 'office', 'Local', 'Cluster', '10.30.0.5'],
+    ['calico', 'nodes', 'Cluster', 'Local', 'the nodes'],
+  ]),
+)('on %s, a rule for the %s does not survive a change from %s to %s', async (platform, client, policy, next, name) => {
   const shop = await closedShop({ platform, client, policy })
   writeService(shop, { externalTrafficPolicy: next })
   const { code, cut } = await reviewChange(shop)
@@ -82,19 +85,18 @@ test.each([
   expect(await reviewChange(shop)).toEqual({ code: 0, cut: [] })
 })
 
-test.each([
-  ['calico', 'office', 'Local', 'Cluster'],
-  ['cilium', 'office', 'Local', 'Cluster'],
-  ['calico', 'nodes', 'Cluster', 'Local'],
-  ['cilium', 'nodes', 'Cluster', 'Local'],
-])(
-  'on %s, a rule for any client admits the %s after a change from %s to %s',
-  async (platform, client, policy, next) => {
-    const shop = await closedShop({ platform, client, policy, verb: 'allow' })
-    writeService(shop, { externalTrafficPolicy: next })
-    expect(await reviewChange(shop)).toEqual({ code: 0, cut: [] })
-  },
-)
+test.each(
+  variants(2, [
+    ['cilium', 'office', 'Local', 'Cluster'],
+    ['calico', 'nodes', 'Cluster', 'Local'],
+    ['calico', 'office', 'Local', 'Cluster'],
+    ['cilium', 'nodes', 'Cluster', 'Local'],
+  ]),
+)('on %s, a rule for any client admits the %s after a change from %s to %s', async (platform, client, policy, next) => {
+  const shop = await closedShop({ platform, client, policy, verb: 'allow' })
+  writeService(shop, { externalTrafficPolicy: next })
+  expect(await reviewChange(shop)).toEqual({ code: 0, cut: [] })
+})
 
 test('another edit of the Service cuts no client', async () => {
   const shop = await closedShop({ client: 'office', policy: 'Local' })

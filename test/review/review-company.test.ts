@@ -10,6 +10,7 @@ import { endOf as worldEndOf } from '../simulation/world'
 import { allows, parsePolicies } from '../support/plain-network-policy'
 import { plannedBridge } from '../support/planned-bridge'
 import { runWords } from '../support/run-words'
+import { runsEveryVariant } from '../support/variants'
 
 const scratch = mkdtempSync(join(tmpdir(), 'portolan-company-'))
 afterAll(() => rmSync(scratch, { recursive: true }))
@@ -107,14 +108,16 @@ test('the files keep every wanted connection, and deny every intrusion', () => {
   expect(wrong.map(({ title }) => title)).toEqual([])
 })
 
-test('the proposals last for the month after the record, and leave no intrusion', { timeout: 300_000 }, async () => {
-  const figures = await judgeCompany(drawn, join(scratch, 'month'))
-  const figureOf = (start: string) => figures.find(([title]) => title.startsWith(start))?.[1]
-  expect(figureOf('taking every proposal')).toBe('ready after round 1')
-  expect(figureOf('recorded wanted calls that are cut in the next month')).toBe('none')
-  expect(figureOf('intrusions that are neither blocked nor waiting')).toBe('none')
-  expect(Number(figureOf('connections that wait'))).toBeLessThanOrEqual(30)
-})
+// `proposals.test.ts` has each kind of proposal in a small cluster.
+if (runsEveryVariant)
+  test('the proposals last for the month after the record, and leave no intrusion', async () => {
+    const figures = await judgeCompany(drawn, join(scratch, 'month'))
+    const figureOf = (start: string) => figures.find(([title]) => title.startsWith(start))?.[1]
+    expect(figureOf('taking every proposal')).toBe('ready after round 1')
+    expect(figureOf('recorded wanted calls that are cut in the next month')).toBe('none')
+    expect(figureOf('intrusions that are neither blocked nor waiting')).toBe('none')
+    expect(Number(figureOf('connections that wait'))).toBeLessThanOrEqual(30)
+  })
 
 const isRegular = ({ server, call }) => server.kind === 'pod' && call.days.length === 21
 

@@ -2,8 +2,9 @@
 import { expect, test } from 'vitest'
 import { checkSequences, printFault } from '../simulation/sequences/check-sequences'
 import { clustersOfPods } from '../simulation/sequences/small-clusters'
+import { variants } from '../support/variants'
 
-test.each(clustersOfPods)('$name: the files agree with the rule of precedence', async (cluster) => {
+test.each(variants(1, clustersOfPods))('$name: the files agree with the rule of precedence', async (cluster) => {
   const { sequences, faults } = await checkSequences(cluster, 2)
   expect(faults.map(printFault)).toEqual([])
   expect(sequences).toBeGreaterThan(100)

@@ -2,9 +2,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { addresses, type EntranceCluster, entranceCluster, outsideClient, platforms } from '../support/entrance-cluster'
 import { runWords } from '../support/run-words'
+import { combinations, variants } from '../support/variants'
 
 const server = 'store/stock:7000'
 
@@ -28,8 +29,11 @@ async function closedStore(cluster: EntranceCluster, ...lines: string[]) {
   return { policy, explain }
 }
 
-describe.each(Object.keys(platforms))('%s', (platform: keyof typeof platforms) => {
-  test.each(['Cluster', 'Local'])('explain does not fail after ALLOWED, with %s', async (externalTrafficPolicy) => {
+const platformNames = Object.keys(platforms) as (keyof typeof platforms)[]
+
+test.each(combinations(platformNames, ['Cluster', 'Local']))(
+  'on %s, explain does not fail after ALLOWED, with %s',
+  async (platform, externalTrafficPolicy) => {
     for (const { client, caller, clientNode } of clients) {
       const store = await closedStore({ platform, clientNode, service: { externalTrafficPolicy } })
       const called = [...(client === 'internet' ? [] : ['10.43.2.5:7000']), addresses['a load balancer']]
@@ -39,9 +43,12 @@ describe.each(Object.keys(platforms))('%s', (platform: keyof typeof platforms) =
         expect({ client, clientNode, address, code }).toEqual({ client, clientNode, address, code: isFailing ? 1 : 0 })
       }
     }
-  })
+  },
+)
 
-  test('no way works after BLOCKED, also if a line admits the nodes', async () => {
+test.each(variants(4, platformNames))(
+  'on %s, no way works after BLOCKED, also if a line admits the nodes',
+  async (platform) => {
     for (const { client, caller, clientNode } of clients) {
       const lines = [`allow nodes -> ${server}`, 'allow store/till -> internet:*', 'allow store/till -> nodes:*']
       const store = await closedStore({ platform, clientNode }, ...lines)
@@ -53,8 +60,8 @@ describe.each(Object.keys(platforms))('%s', (platform: keyof typeof platforms) =
         expect({ client, address, works: status === 0 || out.includes('works if') }).toMatchObject({ works: false })
       }
     }
-  })
-})
+  },
+)
 
 test('a guarantee does not hold while a load balancer leads around it', async () => {
   const { policy } = await closedStore({ platform: 'Calico with iptables' }, `allow nodes -> ${server}`)
