@@ -38,18 +38,15 @@ test.each(combinations(Object.keys(platforms), Object.keys(addresses)))('%s: %s'
   const address = addresses[kind]
   const disagreements: string[] = []
   const seen = new Set<string>()
-  for (const externalTrafficPolicy of ['Cluster', 'Local'])
-    for (const { source, clientNode } of clients)
-      for (const [rule, policies] of Object.entries(rules)) {
-        const objects = entranceCluster({ platform, address, clientNode, service: { externalTrafficPolicy } })
-        const statuses = statusesOf([...objects, ...policies], source, address)
-        const distinct = new Set(Object.values(statuses))
-        if (distinct.size > 1)
-          disagreements.push(
-            `${externalTrafficPolicy}, ${source} (n${clientNode}), ${rule}: ${JSON.stringify(statuses)}`,
-          )
-        for (const status of distinct) seen.add(status)
-      }
+  for (const [externalTrafficPolicy, { source, clientNode }] of combinations(['Local', 'Cluster'], clients))
+    for (const [rule, policies] of Object.entries(rules)) {
+      const objects = entranceCluster({ platform, address, clientNode, service: { externalTrafficPolicy } })
+      const statuses = statusesOf([...objects, ...policies], source, address)
+      const distinct = new Set(Object.values(statuses))
+      if (distinct.size > 1)
+        disagreements.push(`${externalTrafficPolicy}, ${source} (n${clientNode}), ${rule}: ${JSON.stringify(statuses)}`)
+      for (const status of distinct) seen.add(status)
+    }
   expect(disagreements).toEqual([])
   expect([...seen]).toContain('failed')
 })

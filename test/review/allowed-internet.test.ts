@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { shareSetup } from '../support/shared-setup'
 import { closed, decisions, shop } from '../support/stated-cases'
+import { variants } from '../support/variants'
 
 const file = 'policies/shop/shop.api-deployment.networkpolicy.yaml'
 const pattern = 'shop/api -> internet:443'
@@ -7,7 +9,8 @@ const denial = 'deny 0000aaaa shop/api → 45.9.9.9:443\n'
 
 async function allowing(text = pattern, ...options: string[]) {
   const cluster = await closed(shop, ...options)
-  expect(await cluster.review('--allow', text)).toMatchObject({ code: 0 })
+  const allowed = await shareSetup(cluster.path('.'), [text, options], () => cluster.review('--allow', text))
+  expect(allowed).toMatchObject({ code: 0 })
   const edit = (path: string, old: string | RegExp, next: string): void => {
     expect(cluster.read(path)).toMatch(old)
     cluster.write(path, cluster.read(path).replace(old, next))
@@ -17,7 +20,7 @@ async function allowing(text = pattern, ...options: string[]) {
 
 /** The line lacks the exception, so each review also has the item `files-conflict`. */
 describe('an exception that is added to the rule by hand', () => {
-  test.each(['45.9.9.9/32', '91.7.7.0/24', '52.0.0.0/8', '198.51.100.0/23'])(
+  test.each(variants(2, ['45.9.9.9/32', '198.51.100.0/23', '91.7.7.0/24', '52.0.0.0/8']))(
     'cuts the pattern at %s',
     async (range) => {
       const { edit, review } = await allowing()
@@ -82,6 +85,9 @@ describe.each([
   ['recorded', [['shop/api', '45.9.9.9', 443, [8]]] as const],
   ['no longer recorded', []],
 ])('after the rule is removed for a denied address that is %s', (_, calls) => {
+  /** The sample has one of two variants for each kind of record. */
+  const inTurn = (both: readonly string[]) => variants(1, calls.length > 0 ? both : both.toReversed())
+
   async function removed(text: string, ...options: string[]) {
     const cluster = await allowing(text, ...options)
     cluster.record({ ...shop, calls: [...shop.calls, ...calls] })
@@ -93,7 +99,7 @@ describe.each([
     return { ...cluster, item: items[0], choice: items[0].choices[0] }
   }
 
-  test.each(['k8s', 'cilium'])('the suggested rule leaves out the address, under %s', async (engine) => {
+  test.each(inTurn(['k8s', 'cilium']))('the suggested rule leaves out the address, under %s', async (engine) => {
     const { choice, review, evaluate } = await removed(pattern, '--semantics', engine)
     expect(choice).toMatchObject({ verb: 'allow', isSuggested: true, risks: [] })
     expect(await review(...choice.args)).toMatchObject({ code: 0, codes: [] })
@@ -105,7 +111,7 @@ describe.each([
     expect(await evaluate('shop/api', '45.9.9.8:443')).toBe(1)
   })
 
-  test.each(['shop/api -> internet:80,443', 'shop/api -> 45.9.0.0/16:443'])(
+  test.each(inTurn(['shop/api -> internet:80,443', 'shop/api -> 45.9.0.0/16:443']))(
     'the rule of %s leaves it out too',
     async (text) => {
       const { choice, review, evaluate } = await removed(text)
@@ -115,7 +121,7 @@ describe.each([
     },
   )
 
-  test.each(['shop/* -> internet:443', 'shop/api -> internet:400-500'])(
+  test.each(inTurn(['shop/* -> internet:443', 'shop/api -> internet:400-500']))(
     'the rule of %s would admit it, so it is not offered, and its id is refused',
     async (text) => {
       const { item, review } = await removed(text)

@@ -1,6 +1,7 @@
 /** A developer makes an ordinary mistake, and repairs the pull request from the message of its check alone. */
 import { cpSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { shareSetup } from '../support/shared-setup'
 import { statedCluster } from '../support/stated-cluster'
 
 const access = 'head/policies/portolan-access.txt'
@@ -29,7 +30,8 @@ async function pullRequest(files: Record<string, string> = {}, lines = '') {
   for (const name of ['silo', 'sifter']) write(`head/apps/${name}.yaml`, manifest(name))
   write(access, `namespace mill\nallow mill/hopper -> mill/silo:8080\n${lines}`)
   for (const [name, text] of Object.entries(files)) write(`head/${name}`, text)
-  expect(await run('policy', 'compile', './head/policies')).toMatchObject({ code: 0 })
+  const compiled = await shareSetup(path('.'), [], () => run('policy', 'compile', './head/policies'))
+  expect(compiled).toMatchObject({ code: 0 })
   cpSync(path('head'), path('base'), { recursive: true })
   return {
     run,

@@ -19,6 +19,7 @@ import { deletePolicies, parseTree } from '../support/policy-tree'
 import { readTree } from '../support/read-tree'
 import { releasedShop, releasedShopIn } from '../support/released-shop'
 import { expandLines } from '../support/stored-lines'
+import { variants } from '../support/variants'
 
 // A wait expires by the clock.
 beforeEach(() => {
@@ -79,7 +80,7 @@ const meshes = (['sidecar', 'waypoint', 'linkerd'] as const).map(
 )
 const overlays = ['staging', 'production'].map((name) => [`overlays/${name}`, releasedShop] as const)
 
-describe.each([...meshes, ...overlays])('%s', (name, world) => {
+describe.each(variants(2, [meshes[0], overlays[0], ...meshes.slice(1), overlays[1]]))('%s', (name, world) => {
   const open = () => openRecordings(world)(name)
 
   test('has the status, the waits and the denials of 0.12.0, and a plain review writes nothing', async () => {
@@ -130,10 +131,12 @@ describe.each([...meshes, ...overlays])('%s', (name, world) => {
   })
 })
 
-describe.each([
-  ['staging', 'production'],
-  ['production', 'staging'],
-])('converting %s leaves the base, and the files, the review and the render of %s equal', (first, second) => {
+describe.each(
+  variants(1, [
+    ['production', 'staging'],
+    ['staging', 'production'],
+  ]),
+)('converting %s leaves the base, and the files, the review and the render of %s equal', (first, second) => {
   test.each(['policy compile', 'a review'])('by %s', async (way) => {
     const open = openRecordings(releasedShop)
     const [converted, other, base] = [first, second, 'base'].map((name) => open(`overlays/${name}`))

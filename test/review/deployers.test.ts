@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { internetIdOf } from '../support/item-choices'
 import { open } from '../support/review-cases'
 import { copyOfCase } from '../support/review-copy'
+import { shareSetup } from '../support/shared-setup'
 
 const closeAll = '-A --start all --flows ./flows.jsonl.gz --from ./cluster.yaml --allow usual'
 const baseline = '--allow 1c13542d'
@@ -27,9 +28,9 @@ test.each([
   ['a pattern beside a baseline', ['1c13542d', first], first, '0'],
   ['a baseline beside a pattern', ['1c13542d', first], '1c13542d', '0'],
 ])('the sync wave of a default deny that loses %s', async (_, allowed, removed, wave) => {
-  const { review, read } = copyOfCase('baseline')
+  const { review, read, path } = copyOfCase('baseline')
   const text = () => read('out/shop/zz-shop.default-deny-egress.networkpolicy.yaml')
-  await review(`./out ${closeAll}`)
+  await shareSetup(path('.'), [], () => review(`./out ${closeAll}`))
   await review(`./out ${closeAll}`, ...allowed.flatMap((one) => ['--allow', one]))
   expect(text()).toContain("sync-wave: '0'")
   expect(await review(`./out ${closeAll}`, '--remove', removed)).toMatchObject({ err: '' })

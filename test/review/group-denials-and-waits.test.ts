@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { defaultDenyOf, type Session } from '../simulation/session'
 import { call, choiceOf, db, everyDay, reviewed, web } from '../simulation/small-shop'
 import { expandLines } from '../support/stored-lines'
+import { variants } from '../support/variants'
 
 const group = 'shop/tier=front'
 const member = (name: string, subnet: number) => ({
@@ -23,59 +24,62 @@ function clientsOfDb(shop: Session): string[] {
   return [...new Set(allowed.map(({ client }) => client.id))].sort()
 }
 
-describe.each(['shop', 'data'])("a member's call to %s/db that passes through the rule of its group", (namespace) => {
-  const server = `${namespace}/db`
-  const titleOf = (client: string) => `${client} → ${server}:5432`
+describe.each(variants(1, ['data', 'shop']))(
+  "a member's call to %s/db that passes through the rule of its group",
+  (namespace) => {
+    const server = `${namespace}/db`
+    const titleOf = (client: string) => `${client} → ${server}:5432`
 
-  async function grouped(unexplained: readonly string[], policies = [], ...flags: string[]) {
-    const shop = await reviewed({
-      namespaces,
-      workloads: [...members, { ...db, namespace }],
-      calls: [
-        ...callsOfOffice,
-        call('shop/api', server, 5432),
-        ...unexplained.map((client) => ({ ...call(client, server, 5432), days: [7] })),
-      ],
-      policies,
+    async function grouped(unexplained: readonly string[], policies = [], ...flags: string[]) {
+      const shop = await reviewed({
+        namespaces,
+        workloads: [...members, { ...db, namespace }],
+        calls: [
+          ...callsOfOffice,
+          call('shop/api', server, 5432),
+          ...unexplained.map((client) => ({ ...call(client, server, 5432), days: [7] })),
+        ],
+        policies,
+      })
+      expect(await shop.decide('--group', group, '--allow', 'usual', ...flags)).toBeUndefined()
+      return shop
+    }
+
+    const openEgress = {
+      ...defaultDenyOf('shop'),
+      metadata: { namespace: 'shop', name: 'ours' },
+      spec: { podSelector: {}, policyTypes: ['Egress'], egress: [{ to: [{ namespaceSelector: {} }] }] },
+    }
+
+    test.each([
+      ['both ends', []],
+      ['only the server', [openEgress]],
+    ])('is blocked by its printed denial with that rule at %s', async (_, policies) => {
+      const shop = await grouped(['shop/web'], policies)
+      const denial = choiceOf(shop, titleOf('shop/web'), 'deny')
+      expect(await shop.decide(...denial.args)).toBeUndefined()
+      expect(denial).toMatchObject({ effect: { kind: 'block-connections' } })
+      expect(clientsOfDb(shop)).toEqual(['shop/api'])
+      expect(shop.review.items.filter(({ title }) => title.includes(`→ ${server}`))).toEqual([])
     })
-    expect(await shop.decide('--group', group, '--allow', 'usual', ...flags)).toBeUndefined()
-    return shop
-  }
 
-  const openEgress = {
-    ...defaultDenyOf('shop'),
-    metadata: { namespace: 'shop', name: 'ours' },
-    spec: { podSelector: {}, policyTypes: ['Egress'], egress: [{ to: [{ namespaceSelector: {} }] }] },
-  }
+    test('cannot be blocked while a pattern admits it too', async () => {
+      const shop = await grouped(['shop/web'], [], '--allow', `shop/* -> ${namespace}/*:*`)
+      const { id, facts } = shop.review.items.find(({ title }) => title === titleOf('shop/web'))
+      expect(choiceOf(shop, titleOf('shop/web'), 'deny')).toBeUndefined()
+      expect(facts).toContainEqual(expect.objectContaining({ kind: 'admitted-by-line' }))
+      expect(await shop.decide('--deny', id)).toContain('portolan policy remove')
+    })
 
-  test.each([
-    ['both ends', []],
-    ['only the server', [openEgress]],
-  ])('is blocked by its printed denial with that rule at %s', async (_, policies) => {
-    const shop = await grouped(['shop/web'], policies)
-    const denial = choiceOf(shop, titleOf('shop/web'), 'deny')
-    expect(await shop.decide(...denial.args)).toBeUndefined()
-    expect(denial).toMatchObject({ effect: { kind: 'block-connections' } })
-    expect(clientsOfDb(shop)).toEqual(['shop/api'])
-    expect(shop.review.items.filter(({ title }) => title.includes(`→ ${server}`))).toEqual([])
-  })
-
-  test('cannot be blocked while a pattern admits it too', async () => {
-    const shop = await grouped(['shop/web'], [], '--allow', `shop/* -> ${namespace}/*:*`)
-    const { id, facts } = shop.review.items.find(({ title }) => title === titleOf('shop/web'))
-    expect(choiceOf(shop, titleOf('shop/web'), 'deny')).toBeUndefined()
-    expect(facts).toContainEqual(expect.objectContaining({ kind: 'admitted-by-line' }))
-    expect(await shop.decide('--deny', id)).toContain('portolan policy remove')
-  })
-
-  test('gets no rule from the denial of another member, and stays a question', async () => {
-    const shop = await grouped(['shop/web', 'shop/cart'])
-    expect(await shop.decide(...choiceOf(shop, titleOf('shop/web'), 'deny').args)).toBeUndefined()
-    expect(clientsOfDb(shop)).toEqual(['shop/api'])
-    expect(await shop.decide(...choiceOf(shop, titleOf('shop/cart'), 'allow').args)).toBeUndefined()
-    expect(clientsOfDb(shop)).toEqual(['shop/api', 'shop/cart'])
-  })
-})
+    test('gets no rule from the denial of another member, and stays a question', async () => {
+      const shop = await grouped(['shop/web', 'shop/cart'])
+      expect(await shop.decide(...choiceOf(shop, titleOf('shop/web'), 'deny').args)).toBeUndefined()
+      expect(clientsOfDb(shop)).toEqual(['shop/api'])
+      expect(await shop.decide(...choiceOf(shop, titleOf('shop/cart'), 'allow').args)).toBeUndefined()
+      expect(clientsOfDb(shop)).toEqual(['shop/api', 'shop/cart'])
+    })
+  },
+)
 
 test.each([
   ['is undecided too', [7], 'block-connections', ['shop/api']],
@@ -100,10 +104,12 @@ test.each([
   },
 )
 
-describe.each([
-  ['one port', [5432]],
-  ['a range of ports', [33977, 46001, 37841, 50051, 41234, 58111]],
-])("the server's line of a wait for %s", (_name, ports) => {
+describe.each(
+  variants(1, [
+    ['a range of ports', [33977, 46001, 37841, 50051, 41234, 58111]],
+    ['one port', [5432]],
+  ]),
+)("the server's line of a wait for %s", (_name, ports) => {
   const writeAtServer = ['--allow', 'data/app=db -> data/app=db:7000']
 
   async function waiting() {

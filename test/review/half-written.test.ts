@@ -1,6 +1,7 @@
 /** A merge, a commit or a kill can leave out some files of a review. What remains never allows more. */
 import { rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { shareSetup } from '../support/shared-setup'
 import { writerCase } from '../support/writer-cases'
 
 const [webToDb, other] = ['7197ffa5', '548c4bc7']
@@ -8,7 +9,7 @@ const [access, decisions] = ['policies/portolan-access.txt', 'policies/portolan-
 
 async function begun() {
   const copy = writerCase('unexplained')
-  await copy.review('--allow', 'usual')
+  await shareSetup(copy.path('.'), [], () => copy.review('--allow', 'usual'))
   return copy
 }
 
@@ -47,9 +48,11 @@ describe('the conflict of two branches in a policy', () => {
   /** Returns a copy with the lines of both branches and the policies of the first, and one that took both decisions. */
   async function merged() {
     const [ours, theirs, both] = [writerCase('search'), writerCase('search'), writerCase('search')]
-    await ours.review('--allow', 'febf6d34')
-    await theirs.review('--allow', 'b1aaefc1')
-    await both.review('--allow', 'febf6d34', '--allow', 'b1aaefc1')
+    const decide = (copy: typeof ours, ...flags: string[]) =>
+      shareSetup(copy.path('.'), flags, () => copy.review(...flags))
+    await decide(ours, '--allow', 'febf6d34')
+    await decide(theirs, '--allow', 'b1aaefc1')
+    await decide(both, '--allow', 'febf6d34', '--allow', 'b1aaefc1')
     ours.write(
       access,
       ours.read(access) +

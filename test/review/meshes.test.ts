@@ -6,6 +6,7 @@ import { inputs } from '../simulation/session'
 import type { Mesh, World } from '../simulation/world'
 import { manifestsOf, namespaceOf, printObjects } from '../simulation/world-objects'
 import { call, recordShop, shop, workload } from '../support/made-up-shop'
+import { shareSetup } from '../support/shared-setup'
 
 const kinds = ['sidecar', 'ambient', 'waypoint', 'linkerd'] as const
 const meshed = (kind: Mesh['kind'], world = shop): World => withMesh(world, { kind, namespaces: ['shop', 'edge'] })
@@ -15,7 +16,7 @@ const allowingAll = ({ items }) => items.flatMap(({ id }) => ['--allow', id])
 
 async function closed(...args: Parameters<typeof recordShop>) {
   const cluster = recordShop(...args)
-  return { ...cluster, first: await cluster.review('--allow', 'usual') }
+  return { ...cluster, first: await shareSetup(cluster.session.root, [], () => cluster.review('--allow', 'usual')) }
 }
 
 describe.each(kinds)('%s', (kind) => {

@@ -5,6 +5,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from '
 import { describe, expect, test } from 'vitest'
 import { accessCase, titlesOf } from '../support/access-cases'
 import type { ClusterSketch } from '../support/cluster-sketch'
+import { shareSetup } from '../support/shared-setup'
 import { statedCluster } from '../support/stated-cluster'
 import { expandLines } from '../support/stored-lines'
 
@@ -22,8 +23,10 @@ const ofDb = 'policies/shop.db-deployment.networkpolicy.yaml'
 async function closedShop(given = sketch) {
   const cluster = statedCluster(given)
   const review = (...words: string[]) => cluster.review('-n', 'shop', ...words)
-  const { items } = await review('--allow', 'usual', '--reason', 'first "rollout"')
-  await review(...items.filter(({ kind }) => kind === 'unseen').flatMap(({ id }) => ['--allow', id]))
+  await shareSetup(cluster.path('.'), [], async () => {
+    const { items } = await review('--allow', 'usual', '--reason', 'first "rollout"')
+    await review(...items.filter(({ kind }) => kind === 'unseen').flatMap(({ id }) => ['--allow', id]))
+  })
   const edit = (file: string, change: (text: string) => string) => cluster.write(file, change(cluster.read(file)))
   const policies = () =>
     readdirSync(cluster.path('policies'))

@@ -4,6 +4,7 @@ import { Readable } from 'node:stream'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { deployment } from '../support/cluster-sketch'
 import { runWords } from '../support/run-words'
+import { shareSetup } from '../support/shared-setup'
 import { policyText, shop } from '../support/stated-cases'
 import { statedCluster } from '../support/stated-cluster'
 
@@ -21,9 +22,11 @@ const release = 'values: [{chart: platform, namespace: payments, release: platfo
 async function repositoryWith(files: Record<string, string>) {
   const cluster = statedCluster(shop)
   mkdirSync(cluster.path('policies/.git'))
-  const { items } = await cluster.review('--start', 'shop', '--allow', 'usual')
-  const accepted = items.filter(({ kind }) => kind === 'unseen').flatMap(({ id }) => ['--allow', id])
-  expect((await cluster.review(...accepted)).status).toBe('ready')
+  const { status } = await shareSetup(cluster.path('.'), [], async () => {
+    const { items } = await cluster.review('--start', 'shop', '--allow', 'usual')
+    return cluster.review(...items.filter(({ kind }) => kind === 'unseen').flatMap(({ id }) => ['--allow', id]))
+  })
+  expect(status).toBe('ready')
   cluster.record({ ...shop, objects: `---\n${policyText(cluster)}` })
   cluster.copyPolicies('base')
   for (const [name, text] of Object.entries(files)) cluster.write(`policies/${name}`, text)

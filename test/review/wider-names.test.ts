@@ -23,7 +23,7 @@ async function millWithSecondStore() {
       ),
     ].join('---\n'),
   })
-  expect(await mill.run('policy', 'import', '.')).toMatchObject({ code: 0 })
+  expect(await mill.prepare('policy', 'import', '.')).toMatchObject({ code: 0 })
   mill.write('apps/bin.yaml', store('bin'))
   const file = Object.keys(mill.tree()).find((path) => path.endsWith('portolan-access.txt'))
   const works = async (client: string, server: string): Promise<boolean> =>

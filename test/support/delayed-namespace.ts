@@ -1,6 +1,7 @@
 /** A namespace with a server and a job under kube-router, after its first review. */
 import { cpSync } from 'node:fs'
 import { copyOfCase } from './review-copy'
+import { shareSetup } from './shared-setup'
 
 export const backupCall = 'data/backup → data/redis:6379'
 export const remedy = 'retry the call, or wait a few seconds before the first one'
@@ -11,7 +12,9 @@ export async function closedData(edit = (objects: string): string => objects) {
   const copy = copyOfCase('plugin', 'test/review-files')
   copy.write('cluster.yaml', edit(copy.read('cluster.yaml')))
   const command = './policies -n data --from ./cluster.yaml'
-  const first = await copy.run(`policy review ${command} --flows ./before.jsonl --allow tested`)
+  const first = await shareSetup(copy.path('.'), [], () =>
+    copy.run(`policy review ${command} --flows ./before.jsonl --allow tested`),
+  )
   cpSync(copy.path('policies'), copy.path('applied'), { recursive: true })
   const [lookup, ...refused] = copy
     .read('refused.jsonl')

@@ -1,6 +1,6 @@
 /** Lets the tests of a worker share the commands that only prepare their files, such as the closing of a cluster. */
 import { createHash } from 'node:crypto'
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { onTestFinished, vi } from 'vitest'
 import { readTree } from './read-tree'
@@ -15,7 +15,7 @@ const rootMark = '<directory of the test>'
 const usedByThisTest = new Set<string>()
 
 /**
- * Runs `prepare`, which changes only text files below `root` and returns plain data.
+ * Runs `prepare`, which changes only text files below `root` and returns plain data. `words` are the variables that it reads.
  * If an earlier test has run it with the same `words`, files and environment, its changes and its result are repeated instead.
  */
 export async function shareSetup<Result>(
@@ -23,8 +23,8 @@ export async function shareSetup<Result>(
   words: readonly unknown[],
   prepare: () => Promise<Result>,
 ): Promise<Result> {
-  const before = readTree(root)
-  const input = JSON.stringify([words, before, process.env, vi.getMockedSystemTime()])
+  const [paths, before] = [readdirSync(root, { recursive: true }), readTree(root)]
+  const input = JSON.stringify([String(prepare), words, paths, before, process.env, vi.getMockedSystemTime()])
   const key = createHash('sha256').update(input).digest('hex')
   if (usedByThisTest.has(key)) return prepare()
   usedByThisTest.add(key)

@@ -57,7 +57,7 @@ export function statedCluster(sketch: ClusterSketch, ...options: string[]) {
     copyPolicies: (to: string) => cpSync(path('policies'), path(to), { recursive: true }),
     /** Closes every namespace, and accepts what the short record lacks. */
     close: (...words: string[]) =>
-      shareSetup(root, ['close', options, words], async () => {
+      shareSetup(root, [options, words], async () => {
         const { items } = await review('--start', 'all', '--allow', 'usual', ...words)
         const accepted = items.filter(({ kind }) => kind === 'unseen').flatMap(({ id }) => ['--allow', id])
         return review(...accepted)

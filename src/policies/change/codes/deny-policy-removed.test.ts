@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { denyCluster } from '../../../../test/support/deny-cluster'
+import { shareSetup } from '../../../../test/support/shared-setup'
 
 const guarantee = 'dev/* -> payments/*'
 
@@ -8,7 +9,7 @@ const guarantee = 'dev/* -> payments/*'
 async function enforced() {
   const cluster = denyCluster()
   await cluster.close()
-  await cluster.review('--enforce', guarantee)
+  await shareSetup(cluster.path('.'), [], () => cluster.review('--enforce', guarantee))
   cluster.copyPolicies('base')
   const reviewChange = (...words: string[]) => cluster.review('--base', './base', ...words)
   return { ...cluster, reviewChange, file: `policies/${cluster.denyFiles()[0]}` }

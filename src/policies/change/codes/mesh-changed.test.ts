@@ -3,13 +3,14 @@ import { expect, test } from 'vitest'
 import { withMesh } from '../../../../test/simulation/mesh'
 import { manifestsOf, printObjects } from '../../../../test/simulation/world-objects'
 import { recordShop, shop, workload } from '../../../../test/support/made-up-shop'
+import { shareSetup } from '../../../../test/support/shared-setup'
 
 const meshed = withMesh(shop, { kind: 'sidecar', namespaces: ['shop', 'edge'] })
 
 /** Closes shop. `check` reviews a change from the objects of `base` to those of `head`. */
 async function closed(world = meshed) {
   const { session, review, print } = recordShop(world)
-  await review('--allow', 'usual')
+  await shareSetup(session.root, [], () => review('--allow', 'usual'))
   cpSync(session.path('policies'), session.path('base'), { recursive: true })
   const check = (base: object[], head: object[], ...words: string[]) => {
     session.write('base/more.yaml', printObjects(base))
