@@ -127,9 +127,10 @@ test('a line of the stored access with millions of combinations is refused', asy
 test('a write is refused if the denials do not fit into the copy of the decisions', async () => {
   const { review, run, read, write, text } = await begun()
   await review('--never', 'shop/db -> shop/web')
+  const domain = `${"some-long-tracking-domain.".repeat(8)}example.net`
   const denial = (at: number): string =>
-    `deny ${at.toString(16).padStart(8, '0')} shop/web → host-${at}.some-long-tracking-domain.example.net:443 (at 11.0.0.1)\n`
-  write(decisions, read(decisions) + Array.from({ length: 1300 }, (_, at) => denial(at)).join(''))
+    `deny ${at.toString(16).padStart(8, '0')} shop/web → host-${at}.${domain}:443 (at 11.0.0.1)\n`
+  write(decisions, read(decisions) + Array.from({ length: 460 }, (_, at) => denial(at)).join(''))
   const before = text('default-deny')
   const refused = { code: 2, err: expect.stringContaining('would raise no alert') }
   expect(await review('--never', 'shop/db -> internet')).toMatchObject(refused)
