@@ -1,6 +1,7 @@
 /** A cluster is one directory with a marker. Every DIR of it gives the same result, and it knows its owner and its cluster. */
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { stringify } from 'yaml'
 import { type ClusterCase, clusterCase, remote } from '../support/cluster-cases'
 import { variants } from '../support/variants'
 
@@ -475,6 +476,52 @@ describe('without a marker', () => {
     await policy('compile ./policies/shop')
     expect((await policy('allow shop/web test/db:5432 ./policies/shop')).code).toBe(0)
   })
+
+  const workload = stringify({
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'web', namespace: 'shop' },
+    spec: {
+      selector: { matchLabels: { app: 'web' } },
+      template: { metadata: { labels: { app: 'web' } }, spec: { containers: [{ name: 'web', image: 'web' }] } },
+    },
+  })
+  const application = (name: string, path: string): string =>
+    stringify({
+      apiVersion: 'argoproj.io/v1alpha1',
+      kind: 'Application',
+      metadata: { name, namespace: 'argocd' },
+      spec: {
+        source: { repoURL: `https://${remote}.git`, path },
+        destination: { server: 'https://kubernetes.default.svc' },
+      },
+    })
+
+  test.each([
+    ['workloads', (cluster: string) => ({ [`clusters/${cluster}/web.yaml`]: workload })],
+    [
+      'the Applications below a root',
+      (cluster: string) => ({
+        [`bootstrap/${cluster}.yaml`]: application('root', `clusters/${cluster}`),
+        [`clusters/${cluster}/shop.yaml`]: application('shop', `apps/${cluster}`),
+        [`apps/${cluster}/web.yaml`]: workload,
+      }),
+    ],
+  ])(
+    'the first write to one of two directories of %s does not make the other a part of its cluster',
+    async (_, filesOf) => {
+      const { policy, write, files } = clusterCase()
+      for (const [path, text] of Object.entries({ ...filesOf('staging'), ...filesOf('prod') })) write(path, text)
+      const first = await policy('compile ./clusters/staging --close shop')
+      expect(files(), first.text).toHaveProperty(['clusters/staging/portolan-cluster.txt'])
+      const before = files()
+      expect(await policy('allow shop/web 203.0.113.9:443 ./clusters/prod')).toMatchObject({
+        code: 2,
+        text: expect.stringContaining('portolan policy init clusters/prod'),
+      })
+      expect(files()).toEqual(before)
+    },
+  )
 
   test('two applications cannot both have the lines of one namespace', async () => {
     const { policy } = clusterCase('two-apps')

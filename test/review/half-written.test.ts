@@ -127,7 +127,7 @@ test('a line of the stored access with millions of combinations is refused', asy
 test('a write is refused if the denials do not fit into the copy of the decisions', async () => {
   const { review, run, read, write, text } = await begun()
   await review('--never', 'shop/db -> shop/web')
-  const domain = `${"some-long-tracking-domain.".repeat(8)}example.net`
+  const domain = `${'some-long-tracking-domain.'.repeat(8)}example.net`
   const denial = (at: number): string =>
     `deny ${at.toString(16).padStart(8, '0')} shop/web → host-${at}.${domain}:443 (at 11.0.0.1)\n`
   write(decisions, read(decisions) + Array.from({ length: 460 }, (_, at) => denial(at)).join(''))

@@ -23,7 +23,7 @@ export async function nextMarkerOf(
   }
   const path = markerPathOf(directory)
   const inside = entryPoints.filter(({ isInside }) => isInside)
-  const manifests = firstManifestsOf(relative(root, directory) || '.', inside)
+  const manifests = firstManifestsOf({ root, directory }, entryPoints, inside)
   if (marker === undefined)
     return {
       path,

@@ -8,7 +8,14 @@ import { join, relative } from '#system/paths'
 import { isWithin } from '../../repository/boundary'
 import { isSideline } from '../../repository/find-units'
 import { isAtOrBelow, matchesGlob } from '../../repository/glob'
-import { type EntryPoint, type GroupedRepository, type Surroundings, slotsIn } from '../group-pieces'
+import {
+  type EntryPoint,
+  type GroupedRepository,
+  isUnplaced,
+  piecesIn,
+  type Surroundings,
+  slotsIn,
+} from '../group-pieces'
 import { areDeployedAsWritten } from '../settled/applied-deployers'
 
 export function withClusterEntries(repository: GroupedRepository): GroupedRepository {
@@ -42,7 +49,7 @@ function selectEntries(all: readonly EntryPoint[], surroundings: Surroundings): 
   const readers = deployedAmong(reading(all, isInDirectory), name, surroundings)
   // A repository without Portolan's files is only looked at, and then a directory with workloads stands for itself.
   const standsAlone = declaration.files.texts.length === 0 && [...inside, ...readers].some(hasWorkloads)
-  const manifests = declaration.manifests ?? (standsAlone ? [] : firstManifestsOf(name, inside))
+  const manifests = declaration.manifests ?? (standsAlone ? [] : firstManifestsOf(surroundings, all, inside))
   const named = manifests.flatMap((pattern) => {
     const matches = (path: string): boolean => isAtOrBelow([pattern], relative(root, path) || '.')
     const starting = startingIn(all, matches)
@@ -88,9 +95,28 @@ function onlySourcesAmong(
   return others.filter((entry) => (entry.isPlain && wasSource(entry)) || isSource(entry))
 }
 
-/** The `manifests` of a first marker. An overlay, a chart or a directory of deployers names its own. */
-export function firstManifestsOf(name: string, inside: readonly EntryPoint[]): readonly string[] {
-  return name !== '.' && inside.every(({ isPlain }) => isPlain) ? ['.'] : []
+/** The `manifests` of a first marker. An overlay, a chart or a directory of deployers names its own, and so does one of several clusters. */
+export function firstManifestsOf(
+  { root, directory }: Pick<Surroundings, 'root' | 'directory'>,
+  all: readonly EntryPoint[],
+  inside: readonly EntryPoint[],
+): readonly string[] {
+  // Below a root Application, the deployers of the directory are no entry points themselves.
+  const hasDeployers = piecesIn(all).some(
+    ({ definedIn, objects }) => definedIn !== undefined && isWithin(directory, definedIn) && objects.some(isWorkload),
+  )
+  const isPlain = !hasDeployers && inside.every((entry) => entry.isPlain)
+  return isPlain && relative(root, directory) !== '' && !hasOtherCluster(all, inside) ? ['.'] : []
+}
+
+/** A cluster has each workload once. A marker that named the whole repository would take the other's directory for its own. */
+function hasOtherCluster(all: readonly EntryPoint[], inside: readonly EntryPoint[]): boolean {
+  const workloadsOf = (entries: readonly EntryPoint[]): readonly RawObject[] =>
+    piecesIn(entries).flatMap(({ objects }) => objects.filter((object) => isWorkload(object) && !isUnplaced(object)))
+  const own = new Set(workloadsOf(inside).map(keyOfObject))
+  if (own.size === 0) return false
+  const others = workloadsOf(all.filter((entry) => entry.isPlain && !entry.isSample && !inside.includes(entry)))
+  return others.some((object) => own.has(keyOfObject(object)))
 }
 
 function generatesAnyDeployer({ pieces }: EntryPoint): boolean {
