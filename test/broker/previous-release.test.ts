@@ -39,7 +39,8 @@ const tenth: Release = { version: '0.10.0', now: '2027-01-02T14:42:00', spooledF
 const eleventh: Release = { version: '0.11.0', now: '2027-01-04T04:42:00', spooledFlows: 48 }
 const twelfth: Release = { version: '0.12.0', now: '2027-01-04T21:20:00', spooledFlows: 4 }
 const thirteenth: Release = { version: '0.13.0', now: '2027-01-06T05:55:00', spooledFlows: 4 }
-const sinceSixth = [sixth, seventh, eighth, ninth, tenth, eleventh, twelfth, thirteenth]
+const fourteenth: Release = { version: '0.14.0', now: '2027-01-10T10:15:00', spooledFlows: 4 }
+const sinceSixth = [sixth, seventh, eighth, ninth, tenth, eleventh, twelfth, thirteenth, fourteenth]
 const releases = [first, second, third, fourth, fifth, ...sinceSixth]
 
 const recorded = ({ version, subdirectory = '' }: Release, name: string): string =>
@@ -47,7 +48,7 @@ const recorded = ({ version, subdirectory = '' }: Release, name: string): string
 const unzip = (release: Release, name: string): string => gunzipSync(readFileSync(recorded(release, name))).toString()
 const reportsOf = (release: Release): readonly AgentReport[] =>
   JSON.parse(`[${unzip(release, 'reports.jsonl.gz').trim().split('\n')}]`)
-const range = 'since=2026-12-26T00:00:00Z&until=2027-01-06T22:00:00Z'
+const range = 'since=2026-12-26T00:00:00Z&until=2027-01-10T22:00:00Z'
 
 const scratch = mkdtempSync(join(tmpdir(), 'portolan-previous-'))
 afterAll(() => rmSync(scratch, { recursive: true }))
@@ -112,7 +113,7 @@ test.each([first, second, third, fourth, ...sinceSixth])(
 )
 
 test('a broker accepts the reports of an agent that is not upgraded yet', async () => {
-  await expectReportsStored(thirteenth, await openEmbedded(thirteenth))
+  await expectReportsStored(fourteenth, await openEmbedded(fourteenth))
 })
 
 describe.each(releases)('release $version', (release) => {
@@ -219,6 +220,7 @@ test.each([
   { ...eleventh, services: 3, pods: 5, api: '10.244.1.2' },
   { ...twelfth, services: 2, pods: 2, api: '10.244.1.2' },
   { ...thirteenth, services: 2, pods: 2, api: '10.244.1.2' },
+  { ...fourteenth, services: 2, pods: 2, api: '10.244.1.2' },
 ])('a collect archive of $version supplies its objects, node state and recorded failures', async (release) => {
   const from = ['--from', recorded(release, 'cluster.tar.gz')]
   const { code, out } = await runWords(['check', ...from])
@@ -229,12 +231,15 @@ test.each([
   expect(path.out.replaceAll(/\s+/g, ' ')).toMatch(/Observed: (?:refused 1 time|1 of 1 refused).* dev veth\w+/)
 })
 
-test.each([twelfth, thirteenth])('a saved record of $version supplies its flows to a review', async (release) => {
-  const input = ['--flows', recorded(release, 'record'), '--from', recorded(release, 'cluster.tar.gz')]
-  const { code, out } = await runWords(['policy', 'review', newDirectory(), '-n', 'shop', ...input, '-o', 'json'])
-  expect(code).toBe(1)
-  expect(JSON.parse(out).items).toContainEqual(expect.objectContaining({ title: 'shop/web → shop/api:8080' }))
-})
+test.each([twelfth, thirteenth, fourteenth])(
+  'a saved record of $version supplies its flows to a review',
+  async (release) => {
+    const input = ['--flows', recorded(release, 'record'), '--from', recorded(release, 'cluster.tar.gz')]
+    const { code, out } = await runWords(['policy', 'review', newDirectory(), '-n', 'shop', ...input, '-o', 'json'])
+    expect(code).toBe(1)
+    expect(JSON.parse(out).items).toContainEqual(expect.objectContaining({ title: 'shop/web → shop/api:8080' }))
+  },
+)
 
 test('a .portolan.yaml of 0.3.0 and 0.4.0 keeps the meaning of every key', async () => {
   expect(await readSettings(recorded(third, ''))).toMatchObject({

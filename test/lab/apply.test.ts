@@ -2,6 +2,7 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { parse } from 'yaml'
 import { admitting, networkPolicy } from '../support/apply-model'
 import { allows } from '../support/plain-network-policy'
 import { type CommandResult, runInLab, writePolicies } from './apply-lab'
@@ -127,11 +128,32 @@ describeLab('policy apply on an API server', () => {
     cpSync(join(checkout, 'test/recordings/0.13.0'), released, { recursive: true })
     const run = (...flags: string[]) =>
       runInLab(lab, ['policy', 'apply', `${released}/policies`, '--yes', '--wait', '0s', ...flags])
-    await lab.kubectl(['apply', '-f', `${released}/trial.yaml`, '-f', `${released}/policies`])
+    // The recorded trial would be overdue after January 13, 2027.
+    const trial = join(released, 'trial.yaml')
+    writeFileSync(trial, readFileSync(trial, 'utf8').replace('"2027-', '"2127-'))
+    await lab.kubectl(['apply', '-f', trial, '-f', `${released}/policies`])
     expect(await run()).toMatchObject({ status: 0, out: expect.stringMatching(/^On trial +shop/m) })
     expect(accessOf(await settle())).toContain('guest db')
     expect(await run('--end-trial')).toMatchObject({ status: 0 })
     expect(await appliedNames()).not.toContain('00-trial')
+    expect(accessOf(await settle())).not.toContain('guest db')
+  })
+
+  test('a running trial of 0.14.0 is renewed and ended by its owner', async () => {
+    const [recording, repository] = [join(checkout, 'test/recordings/0.14.0'), join(lab.directory, 'deploy')]
+    cpSync(join(recording, 'policies'), join(repository, 'policies'), { recursive: true })
+    await lab.hub.run(['git', 'init', '--quiet', repository])
+    await lab.hub.run(['git', '-C', repository, 'remote', 'add', 'origin', 'https://git.example.org/deploy.git'])
+    const { items } = parse(readFileSync(join(recording, 'on-trial.yaml'), 'utf8'))
+    await create(...items.map((policy: Json) => withMetadata(policy, { resourceVersion: undefined, uid: undefined })))
+    const run = (...flags: string[]) =>
+      runInLab(lab, ['policy', 'apply', 'deploy/policies', '--yes', '--wait', '0s', ...flags])
+    expect((await run()).out).toMatch(/^On trial +shop/m)
+    expect(await run('--trial', '7d')).toMatchObject({ status: 0 })
+    expect(await run()).toMatchObject({ status: 0 })
+    expect(accessOf(await settle())).toContain('guest db')
+    expect(await run('--end-trial')).toMatchObject({ status: 0 })
+    expect((await appliedNames()).filter((name) => name.startsWith('00-'))).toEqual([])
     expect(accessOf(await settle())).not.toContain('guest db')
   })
 

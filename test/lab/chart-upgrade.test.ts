@@ -41,6 +41,7 @@ describeLab('an upgrade from an earlier chart', () => {
     ['0.11.0', 'portolan-eleventh'],
     ['0.12.0', 'portolan-twelfth'],
     ['0.13.0', 'portolan-thirteenth'],
+    ['0.14.0', 'portolan-fourteenth'],
   ])('keeps the settings, the tokens and the volume of %s', async (release, name) => {
     const claimUid = async () =>
       (await lab.api('GET', `/api/v1/namespaces/${name}/persistentvolumeclaims/${name}-broker`)).metadata.uid
@@ -71,6 +72,7 @@ describeLab('an upgrade from an earlier chart', () => {
     '0.11.0',
     '0.12.0',
     '0.13.0',
+    '0.14.0',
   ])('from %s works with PostgreSQL, TLS, Kubernetes tokens and enforcement', async (release) => {
     const name = `portolan-full-${release.replaceAll('.', '')}`
     const settings = [

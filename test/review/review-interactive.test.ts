@@ -216,6 +216,7 @@ test.each([
   ['0.11.0', '2027-01-04'],
   ['0.12.0', '2027-01-04'],
   ['0.13.0', '2027-01-06'],
+  ['0.14.0', '2027-01-10'],
 ])('resumes the answers of %s, which keep their own date', async (version, date) => {
   const directory = newDirectory()
   await type([directory, ...record], 'b', hangUp)
