@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { getOrAdd } from '#base/get-or-add'
 import { type Command, commandsOf, compileLines, itemOfSet, type Start, type State, type Step } from './commands'
 import { compareVerdicts, type Finding } from './compare-verdicts'
 import { Directory, type Files, isAccessFile, type Run } from './directory'
@@ -33,12 +34,15 @@ export async function checkSequences(
   }
 }
 
+/** Closing takes more reviews than a sequence does. */
+const closedClusters = new Map<SmallCluster, ReturnType<typeof closeCluster>>()
+
 /** Runs one sequence, whose steps have the names of their commands, and returns its faults. */
 export async function checkSequence(cluster: SmallCluster, names: readonly string[]): Promise<readonly Fault[]> {
   const root = mkdtempSync(join(tmpdir(), 'portolan-sequences-'))
   try {
     const directory = new Directory(cluster, root)
-    const { start, first } = await closeCluster(directory)
+    const { start, first } = await getOrAdd(closedClusters, cluster, () => closeCluster(directory))
     let reached: Reached = { state: first, steps: [] }
     for (const name of names) {
       const result = await takeStep(
