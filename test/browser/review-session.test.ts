@@ -23,8 +23,9 @@ const newDirectory = () => join(mkdtempSync(join(root, 'case-')), 'policies')
 const dialog = (page: Page) => page.getByRole('dialog')
 const notice = (page: Page) => textOf(page.locator('.notice.bad'))
 const rowsOf = (page: Page, side: string) => textOf(page.getByRole('region', { name: side }).locator('tbody tr'))
+/** It also waits for the body. Without that, the page takes the answer back if the server stops. */
 const saved = (page: Page, click: () => Promise<void>) =>
-  Promise.all([page.waitForResponse(/session\/change$/), click()])
+  Promise.all([page.waitForResponse(/session\/change$/).then((response) => response.finished()), click()])
 
 async function closedShop() {
   const directory = newDirectory()
