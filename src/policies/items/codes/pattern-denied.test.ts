@@ -16,6 +16,8 @@ test('a change that cuts an allowed pattern fails, and the choice of its item wr
     codes: expect.arrayContaining(['pattern-denied']),
   })
   const { code, items } = await cluster.review()
-  expect([code, items.map((item) => item.code)]).toEqual([1, ['pattern-denied', 'files-conflict', 'files-conflict']])
-  expect(await cluster.review(...items[0].choices[0].args)).toMatchObject({ code: 0, items: [] })
+  const codes = items.map((item) => item.code)
+  expect([code, codes.toSorted()]).toEqual([1, ['files-conflict', 'files-conflict', 'pattern-denied']])
+  const { choices } = items[codes.indexOf('pattern-denied')]
+  expect(await cluster.review(...choices[0].args)).toMatchObject({ code: 0, items: [] })
 })
