@@ -61,6 +61,10 @@ export function asNamespace(text: string): string {
   throw new InvalidArgumentError(`${explainBadNamespace(text)}.`)
 }
 
+export function asNamespaceOrAll(text: string): string {
+  return text === '*' ? text : asNamespace(text)
+}
+
 /** Validates an interface name as the kernel's dev_valid_name does: at most 15 characters, no space, colon or slash. */
 export function asInterface(text: string): string {
   if (/^[^\s/:]{1,15}$/.test(text) && text !== '.' && text !== '..') return text

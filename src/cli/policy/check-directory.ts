@@ -8,7 +8,7 @@ import type { CheckRemarks } from '#policies/apply/rollout-report'
 import { checkFiles } from '#policies/check/check-files'
 import { rejectIneffectivePolicies } from '#policies/check/reject-ineffective'
 import type { FilesClaim, FilesVerdict } from '#policies/check/verdict'
-import { isOfStoredFact, stopsDeployment } from '#policies/check/verdict'
+import { isOfStoredFact, needsCompiling, stopsDeployment } from '#policies/check/verdict'
 import type { KnownObjects } from '#policies/source/lines-setting'
 import { storeOf, type Workspace } from '#policies/store/workspace'
 import { wordConflict, wordDoubt } from '#policies/words/conflict-words'
@@ -49,11 +49,12 @@ export async function checkForDeployment(
     return (files) => ({ ...known(files), withUnownedPolicies: () => undefined })
   }
   const ofFiles = checkFiles(workspace, claim)
-  if (!needsCompiling(ofFiles)) rejectIneffectivePolicies(workspace, claim.namespaces ?? entry.checked)
+  const isUncompiled = ofFiles.conflicts.some(needsCompiling)
+  if (!isUncompiled) rejectIneffectivePolicies(workspace, claim.namespaces ?? entry.checked)
   const hasObjects = readCluster !== undefined || showsWorkloads(entry.store.repository) || namesObjects(flags)
   // Objects can only contradict lines and guarantees, so a directory of handwritten policies needs none.
   const hasClaims = [...storeOf(workspace).values()].some(({ file }) => (file.access ?? file.text) !== undefined)
-  const isSettled = needsCompiling(ofFiles) || (ofFiles.status === 'ready' && !(hasObjects && hasClaims))
+  const isSettled = isUncompiled || (ofFiles.status === 'ready' && !(hasObjects && hasClaims))
   const verdict = isSettled ? ofFiles : checkFiles(workspace, claim, (await readObjects())(workspace))
   if (verdict.conflicts.some(stopsDeployment)) {
     for (const line of wordRefusal(verdict, checked)) io.err(`${escapeControlCharacters(line)}\n`)
@@ -71,15 +72,13 @@ export function workspaceOf(entry: EntryDirectory): Workspace {
   return new Map(entry.checked.map((name) => [name, entry.store.filesOf(name)]))
 }
 
-function needsCompiling({ conflicts }: FilesVerdict): boolean {
-  return conflicts.some(({ kind }) => kind === 'rules-differ')
-}
-
 function wordRefusal(verdict: FilesVerdict, { refusal, directory }: CheckedDirectory): readonly string[] {
   const isOutdated = verdict.conflicts.filter(stopsDeployment).every(isOfStoredFact)
   return [
     `portolan: ${refusal}, because the files ${isOutdated ? 'do not fit the cluster' : 'contradict each other'}:`,
     ...verdict.conflicts.flatMap(wordConflict).map((line) => `  ${line}`),
-    ...(needsCompiling(verdict) ? [`First run: ${shellCommand`portolan policy compile ${directory}`}`] : []),
+    ...(verdict.conflicts.some(needsCompiling)
+      ? [`First run: ${shellCommand`portolan policy compile ${directory}`}`]
+      : []),
   ]
 }

@@ -75,6 +75,8 @@ export function commandOfAction(action: LinesAction, { reason, for: names }: Cho
     }
     case 'close':
       return (workspace, setting) => closeNamespaces(workspace, action.namespaces, setting)
+    case 'close-cluster':
+      return (workspace, setting) => compileSource(workspace, setting, { closesCluster: true })
     default:
       return (workspace, setting) => compileSource(workspace, setting)
   }

@@ -8,6 +8,7 @@ import {
   addRepositoryOptions,
   anyClusterOption,
   asNamespace,
+  asNamespaceOrAll,
   asPeriodMs,
   repeatableOption,
 } from '../options'
@@ -42,7 +43,7 @@ export function addPolicyApply(policy: Command, { io, end }: CommandContext): vo
     .option(
       '--open <namespace>',
       'Permit the removal of its default deny; may repeat',
-      repeatableOption((text) => (text === '*' ? text : asNamespace(text))),
+      repeatableOption(asNamespaceOrAll),
     )
     .option('--adopt', 'Become the owner of the policies in the way, and replace or delete them')
     .option('--older', 'Apply a commit that precedes the one that the cluster has')

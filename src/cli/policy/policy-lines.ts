@@ -8,7 +8,7 @@ import {
   addObjectOptions,
   addRepositoryOptions,
   anyClusterOption,
-  asNamespace,
+  asNamespaceOrAll,
   asText,
   repeatableOption,
 } from '../options'
@@ -77,6 +77,7 @@ A connection between two namespaces has a line in the file of each.
 A line that starts with wait allows its connection until its team answers.
 To answer, change that word to allow or deny. To ask again, change it back.
 A new workload needs its workload line, unless DIR or --from has its manifest.
+On Calico and Cilium, --close '*' closes every namespace that is created later.
 With status 1, the lines, the policies and the guarantees contradict each other,
 or --check has found outdated policies. With status 3, a line is unchecked.
 
@@ -84,7 +85,8 @@ Examples:
   portolan policy compile policies
   portolan policy compile policies --check
   portolan policy compile policies --rename shop/web=shop/front
-  portolan policy compile policies --close billing`
+  portolan policy compile policies --close billing
+  portolan policy compile policies --close '*' --context production`
 
 export function addPolicyAllow(policy: Command, context: CommandContext): void {
   addConnectionCommand(
@@ -177,7 +179,7 @@ export function addPolicyCompile(policy: Command, { io, end }: CommandContext): 
     )
     .addOption(
       new Option('--close <namespace>', 'Give a new namespace a default deny, and allow its declared calls; may repeat')
-        .argParser(repeatableOption(asNamespace))
+        .argParser(repeatableOption(asNamespaceOrAll))
         .conflicts('check'),
     )
   addInputOptions(command).action(async (directory: string, flags: CompileFlags) => {
@@ -189,6 +191,10 @@ export function addPolicyCompile(policy: Command, { io, end }: CommandContext): 
 function actionOfCompile({ check, rename, oldLabels, close }: CompileFlags): LinesAction {
   if (oldLabels !== undefined && rename?.length !== 1) throw badArgument('--old-labels needs exactly one --rename')
   if (rename !== undefined) return { kind: 'rename', renamings: rename, oldLabels }
+  if (close?.includes('*')) {
+    if (new Set(close).size > 1) throw badArgument("--close '*' takes no other namespace; close those first")
+    return { kind: 'close-cluster' }
+  }
   if (close !== undefined) return { kind: 'close', namespaces: [...new Set(close)] }
   return { kind: check ? 'check' : 'compile' }
 }

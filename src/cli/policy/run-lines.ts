@@ -10,12 +10,14 @@ import { terminalStyle } from '#cli/io'
 import { printDay } from '#flows/instant'
 import { accessFile } from '#policies/access/access-line'
 import { checkFiles } from '#policies/check/check-files'
+import { needsCompiling } from '#policies/check/verdict'
 import { createPolicyParser } from '#policies/files/policy-parser'
 import { olderNamespacesAmong } from '#policies/source/convert-files'
 import type { LinesOutcome, LinesReport } from '#policies/source/lines-report'
 import type { KnownObjects, LinesSetting } from '#policies/source/lines-setting'
 import { ObjectsNeeded } from '#policies/source/lines-setting'
 import { narrowOutcome } from '#policies/source/narrow-outcome'
+import { isClosedByDefault } from '#policies/store/cluster-default'
 import { ownFilesOf } from '#policies/store/decision-store'
 import { isReviewFile } from '#policies/store/decisions'
 import type { Workspace } from '#policies/store/workspace'
@@ -112,7 +114,8 @@ async function runOnCluster(
     io.onStep?.('reading the files')
     const opened = await openLines(directory, reading, action)
     const { store, workspace } = opened
-    if (!('connection' in action) && action.kind !== 'close' && !mayBeEmpty) rejectEmptyDirectory(workspace, directory)
+    if (!('connection' in action) && !action.kind.startsWith('close') && !mayBeEmpty)
+      rejectEmptyDirectory(workspace, directory)
     io.onStep?.('compiling and checking the lines')
     const places = { directory, hasManifests: showsWorkloads(store.repository), ends, onUid, ...store.reading }
     const outcome = await withObjects(io, places, flags, (objects) => {
@@ -147,6 +150,7 @@ async function runOnCluster(
     ({ kind }) => !isCheck || (kind !== 'converted' && kind !== 'comments-dropped'),
   )
   const report: LinesReport = { ...found, warnings, status: isCheck && paths.length > 0 ? 'not-ready' : found.status }
+  const isOfCluster = report.clusterDefault !== undefined
   const layout = {
     action,
     directory,
@@ -155,7 +159,8 @@ async function runOnCluster(
     deletedPaths: isCheck ? [] : [...new Set(files.flatMap(({ path, after }) => (after === null ? path : [])))],
     commandOf,
     compileCommand,
-    deployment: isCheck || isDataFormat(flags.output) ? undefined : planEdits(edited, store, flags),
+    deployment: isCheck || isDataFormat(flags.output) ? undefined : planEdits(edited, store, flags, isOfCluster),
+    wasClosed: action.kind === 'close' && action.namespaces.some((name) => isClosedByDefault(given, name)),
     lacksCodeOwner: warnings.some(({ kind }) => kind === 'converted') && guardsOnlyDecisions(store.repository.root),
   }
   io.out(
@@ -180,7 +185,7 @@ export function settingOfDirectory(directory: string): LinesSetting & Pick<Lines
 /** A typed line can lack only its `workload` lines, for which `policy print` refuses the files too. */
 function isUncompiled(workspace: Workspace): boolean {
   const verdict = undefinedOnError(() => checkFiles(workspace, { kind: 'directory' }))
-  return verdict?.conflicts.some(({ kind }) => kind === 'rules-differ') === true
+  return verdict?.conflicts.some(needsCompiling) === true
 }
 
 /** `repaired` are the files that were written before the directory was read again. */
@@ -200,7 +205,9 @@ async function openLines(directory: string, options: OpenOptions, action: LinesL
   ]
   write(repairs)
   const { store, checked } = repairs.length === 0 ? opened : await openEntryDirectory(directory, options)
-  const further = action.kind === 'close' ? action.namespaces : []
+  // The files of a cluster are read through those of a namespace.
+  const any = action.kind === 'close-cluster' && checked.length === 0 ? ['default'] : []
+  const further = action.kind === 'close' ? action.namespaces : any
   const workspace = new Map([...checked, ...further].map((name) => [name, store.filesOf(name)]))
   return { store, workspace, repaired: [...relisted, ...repairs].map(([path]) => path) }
 }

@@ -3,6 +3,7 @@
 import { memoize } from '#base/memoize'
 import { labelsOfNamespace } from '#network/policy/matrix/exposure'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import type { CalicoPolicy } from '#objects/model/calico'
 import type { CiliumPolicy, CiliumSpec } from '#objects/model/cilium-policy'
 import type { Cluster } from '#objects/model/cluster'
 import type { NetworkPolicy } from '#objects/model/network-policy'
@@ -10,6 +11,7 @@ import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import type { TierPolicy } from '#objects/model/tier-policy'
 import { directions, namespaceOfEnd, podsIn, type SelectedPods } from '#policies/access/access'
 import { directionsOfPolicy, type EditablePolicy, endOfCiliumSelector } from '#policies/access/access-of'
+import { podsOfCalicoSelectors } from '#policies/access/calico-pods'
 import type { PolicyObject } from './policy-object'
 
 /**
@@ -29,6 +31,7 @@ export function effectOf(object: PolicyObject): RuleEffect {
     const { tier, ingress, egress } = parsed.policy as TierPolicy
     return tier === 'admin' && [...ingress, ...egress].every(({ action }) => action === 'deny') ? 'denies' : 'depends'
   }
+  if (calicoIsolationsOf(object).length > 0) return 'allows'
   const specs = ciliumSpecsOf(object)
   if (specs.length === 0 || specs.some(({ nodeSelector }) => nodeSelector !== undefined)) return 'depends'
   const has = (section: keyof CiliumSpec['sections']): boolean =>
@@ -40,8 +43,19 @@ export function effectOf(object: PolicyObject): RuleEffect {
 /** It leaves out what no selector of a NetworkPolicy can express. The evaluation of the bridge finds those pods. */
 export const isolationsOf = memoize((object: PolicyObject): readonly IsolatedPods[] => {
   const policy = editablePolicyOf(object)
-  return policy === undefined ? [] : isolationsOfPolicy(policy)
+  return policy === undefined ? calicoIsolationsOf(object) : isolationsOfPolicy(policy)
 })
+
+/** Empty unless it is a global policy that acts as a NetworkPolicy does: it only allows, and has no order or tier. */
+function calicoIsolationsOf({ parsed, namespace }: PolicyObject): readonly IsolatedPods[] {
+  if (parsed?.map !== 'calicoPolicies' || namespace !== '') return []
+  const policy = parsed.policy as CalicoPolicy
+  const { tier = 'default', order, stage, ingress, egress } = policy
+  const isPlain = tier === 'default' && order === undefined && stage === 'filter'
+  const pods = podsOfCalicoSelectors(policy)
+  if (!isPlain || pods === undefined || [...ingress, ...egress].some(({ action }) => action !== 'Allow')) return []
+  return policy.directions.map((direction) => ({ direction, pods }))
+}
 
 export function editablePolicyOf({ parsed }: PolicyObject): EditablePolicy | undefined {
   return parsed?.map === 'networkPolicies' || parsed?.map === 'namePolicies' || parsed?.map === 'ciliumPolicies'

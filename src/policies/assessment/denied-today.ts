@@ -13,6 +13,7 @@ import { decisionAt } from '#network/policy/evaluate/port-segments'
 import { portTableOf } from '#network/policy/evaluate/port-table'
 import { policiesSelecting, selectRules } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
+import { isOnlyClusterDefault } from '#objects/model/cluster-default'
 import { directions } from '#policies/access/access'
 import { unappliedPolicies } from '#policies/files/deployed-state'
 import type { Need } from '#policies/needs/need'
@@ -48,6 +49,17 @@ export function closedToday({ today, unlabeledPod }: AppliedView): readonly Dire
       general.some(({ subject }) => policyIndex.semantics.matchSubject(subject, pod)) || isolating(pod).length > 0
     return general.length > 0 && running.every((owner) => isIsolated(today.endpointOf(owner).of))
   })
+}
+
+/** True if the applied policy of `namespace *` is the only default deny of a namespace. */
+export function isClosedOnlyByDefault({ today, unlabeledPod }: AppliedView): boolean {
+  const { policyIndex, classify } = today
+  const policies = directions
+    .flatMap((direction) => policiesSelecting(policyIndex, direction, classify(unlabeledPod).of).policies)
+    .flatMap(({ isolates, source }) =>
+      isolates && !belongsToTrial(policyIndex.cluster, source.object) ? source.object : [],
+    )
+  return isOnlyClusterDefault(policyIndex.cluster, policies)
 }
 
 /**

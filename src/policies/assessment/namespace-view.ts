@@ -9,6 +9,7 @@ import { type AuditEndpoint, resolvedPod } from '#network/policy/audit/flow-endp
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
+import { isClusterDefault } from '#objects/model/cluster-default'
 import { directions } from '#policies/access/access'
 import { policiesByName } from '#policies/files/deployed-state'
 import { ownerMarkOf } from '#policies/files/policy-fate'
@@ -139,7 +140,10 @@ export function releaseOfPolicy(
   return { ...release, deployer: { name: source.name, problem: source.failure?.reason ?? source.blocker ?? null } }
 }
 
-/** Whether the files close a direction for every pod, or a cluster-wide policy that stays does. */
+/**
+ * Whether the files close a direction for every pod, or a cluster-wide policy that stays does.
+ * That of `namespace *` does not count, because deleting it must reopen no namespace that has lines.
+ */
 export function hasDefaultDeny(
   assessed: NamespacePolicies & Pick<Assessed, 'input' | 'parsed'>,
   direction: Direction,
@@ -151,6 +155,7 @@ export function hasDefaultDeny(
   return policiesSelecting(policyIndex, direction, unlabeledPod.of).policies.some(
     (policy) =>
       policy.isolates &&
+      !isClusterDefault(policyIndex.cluster, policy.source.object) &&
       (countsApplied || parsed.manifests.has(printRef(policy.source.object)) || closesCluster(policy)) &&
       workloads.every(({ of }) => policyIndex.semantics.matchSubject(policy.subject, of)),
   )

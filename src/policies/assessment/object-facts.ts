@@ -42,6 +42,7 @@ import { deniesLookups, findLackedResolvers } from './cluster-resolvers'
 import { findPods } from './find-pods'
 import { workloadFinderOf } from './find-workloads'
 import { cutsOfPattern } from './stated-cuts'
+import { findUnclosedNamespaces } from './unclosed-namespaces'
 import { withUnownedPolicies } from './unowned-policies'
 
 export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
@@ -75,6 +76,7 @@ export function objectFactsOf(assessment: ClusterAssessment): ObjectFacts {
     lookalikesOf: (end) => lookalikesOf(assessment, end),
     findLackedResolvers: (platform) => findLackedResolvers(assessment, platform),
     deniesLookups: (end, hasRule) => deniesLookups(assessment, end, hasRule),
+    findUnclosedNamespaces: () => findUnclosedNamespaces(assessment),
     addresses: () => addressesOfCluster(assessment),
     findWorkloads: workloadFinderOf(assessment),
     namespaces: () => [...assessment.namespaces, ...context.cluster.namespaces.keys()],

@@ -10,7 +10,9 @@ import type { LineLeftOpen } from '#policies/check/verdict'
 import type { ChoiceLines } from '#policies/items/rows/shown-lines'
 import { withPlainArrows } from '#policies/patterns/typed-text'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
+import { clusterFileOf } from '#policies/store/cluster-default'
 import { inheritedFilesOf, outlineOf, type StoredFile, sharedFilesOf } from '#policies/store/decision-store'
+import { printClusterDefaultLines } from '#policies/store/lines/cluster-default-lines'
 import { shownTitleOf } from '#policies/store/shown-title'
 import { accessFileOf, storeOf } from '#policies/store/workspace'
 import type { ChangeSide } from './side'
@@ -32,7 +34,12 @@ export function compareLinesOfSides(
   const textsOf = ({ workspace }: ChangeSide, namespace: string): string => {
     const input = workspace.get(namespace)
     const shared = input === undefined ? [] : sharedFilesOf(input.store).concat(inheritedFilesOf(input.store))
-    return [accessFileOf(workspace, namespace), ...shared].flatMap((file) => [file?.access, file?.text]).join()
+    const texts = [accessFileOf(workspace, namespace), ...shared].flatMap((file) => [file?.access, file?.text])
+    const cluster = clusterFileOf(workspace)
+    return [
+      ...texts,
+      ...(cluster === undefined ? [] : printClusterDefaultLines(outlineOf(cluster).clusterDefault)),
+    ].join()
   }
   const changed = [...head.workspace.keys()].filter(
     (name) => editedNamespaces.has(name) || textsOf(base, name) !== textsOf(head, name),
@@ -51,7 +58,14 @@ export function changedRowsOf(base: ChangeSide, head: ChangeSide): ChoiceLines |
   const rowsOnlyOf = (side: ChangeSide, other: ChangeSide): ReadonlySet<string> => {
     const shared = new Set(filesOf(other).map(({ access }) => access))
     const edited = filesOf(side).filter(({ access }) => !shared.has(access))
-    return new Set(edited.flatMap((file) => outlineOf(file).connections.map(({ text }) => text)))
+    return new Set(
+      edited
+        .map(outlineOf)
+        .flatMap(({ connections, clusterDefault }) => [
+          ...printClusterDefaultLines(clusterDefault),
+          ...connections.map(({ text }) => text),
+        ]),
+    )
   }
   const [old, next] = [rowsOnlyOf(base, head), rowsOnlyOf(head, base)]
   const [added, deleted] = [[...next].filter((text) => !old.has(text)), [...old].filter((text) => !next.has(text))]

@@ -134,6 +134,11 @@ function isRemoved({ after, states }: Change, end: PodsEnd): boolean {
   return owners.length > 0 && owners.every((owner) => states.retired.has(printOwner(owner)))
 }
 
+/** The namespaces to which one side deploys a workload. */
+export function namespacesOfSide({ deployed }: ChangeSide): ReadonlySet<string> {
+  return new Set(workloadsOf(deployed).map((one) => one.namespace))
+}
+
 /** The namespaces that the change adds to a closed cluster, without a default deny. */
 export function newOpenNamespaceItems({
   base,
@@ -141,9 +146,7 @@ export function newOpenNamespaceItems({
   after: { lasting },
 }: Change): readonly ListedItem<NamespaceOpen>[] {
   if (!isClusterClosed(head.decisions) && !isClusterClosed(base.decisions)) return []
-  const namespacesOf = ({ deployed }: ChangeSide): ReadonlySet<string> =>
-    new Set(workloadsOf(deployed).map((one) => one.namespace))
-  const [old, next] = [namespacesOf(base), namespacesOf(head)]
+  const [old, next] = [namespacesOfSide(base), namespacesOfSide(head)]
   const open = [...namespacesToStart(lasting, ['all'])].filter(
     (name) => next.has(name) && !old.has(name) && closedDirections(viewOf(lasting, name)).length === 0,
   )

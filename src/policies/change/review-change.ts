@@ -34,6 +34,7 @@ import type { AccountEntry } from './account'
 import { assessChange, type Change } from './assess-change'
 import { changeNotes } from './change-notes'
 import { type ChangedAccess, changedAccess } from './changed-access'
+import { clusterDefaultItems } from './changed-default'
 import { changedRowsOf } from './changed-lines'
 import { changedPatternItems, cutGroupItems, newOpenNamespaceItems, noChangedPatterns } from './changed-patterns'
 import { type ChangedRule, changedRules } from './changed-rules'
@@ -274,6 +275,7 @@ function judge(
     ...cutGroupItems(change),
     ...newlyRefutedItems(change),
     ...newOpenNamespaceItems(change),
+    ...clusterDefaultItems(change),
     ...removedWorkloadItems(change, isUnrecorded),
     ...newTrialItems(change),
     ...lostDenialItems(change),

@@ -9,6 +9,7 @@ import type { Pattern } from '#policies/patterns/pattern'
 import { isPods, podEndsOf } from '#policies/patterns/pattern'
 import { knownDecisions } from '#policies/reconcile/settle-lines'
 import { compiledNamespaceOf } from '#policies/reconcile/target-of-files'
+import { dependsOnDefault } from '#policies/store/cluster-default'
 import { deniesByDefault } from '#policies/store/lines/namespace-line'
 import { unfinishedNamespacesOf } from '#policies/store/namespace-fields'
 import { printWordOfEnd, wordsOfAccess, workloadsOfStore } from '#policies/store/relate-ends'
@@ -94,6 +95,8 @@ function checkEnds(files: CheckedFiles, allowed: AllowedConnection): Partial<Che
     const named = podEndsOf(pattern).some(({ namespace }) => isGlob(namespace)) ? ofSelectors?.connection : undefined
     const conflict = { ...ofSelectors, ...cut, kind: 'end-denies', connection: named ?? connection } as const
     if (ofSelectors !== undefined) return asFound(files, allowed, conflict)
+    if (cut.deniedBy === undefined && dependsOnDefault(workspace, cut.namespace))
+      return { conflict: { ...conflict, isClosedByDefault: true }, isCertain }
     const isOfFiles = rivals.some(({ direction }) => direction === cut.direction) || hasOnlyOwnRules(files, cut)
     return { conflict: isOfFiles ? conflict : { ...conflict, isElsewhere: true }, isCertain }
   })

@@ -20,6 +20,7 @@ import type { Workspace } from '#policies/store/workspace'
 import { allowedConnectionOf, allowedConnectionsIn, hasEndIn } from './allowed-connections'
 import { conflictsOfAcceptances } from './check-acceptances'
 import { checkAllowed } from './check-allowed'
+import { conflictsOfClusterDefault } from './check-cluster-default'
 import { checkEndOfDenial, doubtsOfDenied, wrongEndsOfGuarantees } from './check-ends'
 import type { ForbiddenSet } from './check-forbidden'
 import { checkForbidden, settleFound } from './check-forbidden'
@@ -131,7 +132,7 @@ function checkDirectory(
     linesLeftOpenIn(convertedNamespaceOf(workspace, line.name).lines, ({ date }) => date === undefined),
   )
   return [
-    { conflicts: [...ofRules, ...ofWorkloads, ...ofPlatforms] },
+    { conflicts: [...ofRules, ...ofWorkloads, ...ofPlatforms, ...conflictsOfClusterDefault(files)] },
     // A line that lacks its rules, its labels or its addresses is denied for that reason, which is named once.
     ...ofAllowed.map((one) => ({ ...one, conflicts: (one.conflicts ?? []).filter((conflict) => !isNamed(conflict)) })),
     ...forbidden.map((set) => checkForbidden(files, set, namespaces)),

@@ -4,8 +4,9 @@ import { containsEnd } from '#policies/access/beyond'
 import type { StoredFile } from '#policies/store/decision-store'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import { accessPathOf } from '#policies/store/decisions'
+import { everyNamespace } from '#policies/store/lines/cluster-default-lines'
 import { wordOfEnd } from '#policies/store/lines/end-word'
-import { dnsLinesOf } from '#policies/store/lines/namespace-line'
+import { dnsLinesOf, type NamespaceLine } from '#policies/store/lines/namespace-line'
 import { storeOf } from '#policies/store/workspace'
 import type { CheckedFiles, ObjectFacts } from './known-ends'
 import type { AddressesDiffer, DnsDiffers, LineConflict } from './verdict'
@@ -26,9 +27,14 @@ export function conflictsOfPlatform(
   objects: ObjectFacts,
   namespaces?: readonly string[],
 ): readonly PlatformConflict[] {
-  const { context, rows } = parseAccessOf(file)
+  const { context, rows, clusterDefault } = parseAccessOf(file)
   const { platform } = context
-  const claimed = [...context.namespaces.values()].filter(({ name }) => namespaces?.includes(name) ?? true)
+  const claimed: readonly NamespaceLine[] = [
+    ...[...context.namespaces.values()].filter(({ name }) => namespaces?.includes(name) ?? true),
+    ...(clusterDefault.line === undefined
+      ? []
+      : [{ name: everyNamespace, ingress: 'closed', egress: 'closed' } as const]),
+  ]
   const [first] = claimed
   if (first === undefined) return []
   const path = accessPathOf(file.path)

@@ -7,10 +7,13 @@ import { blocksOf, directions, namespaceOfEnd, peerSideOf, subjectSideOf } from 
 import { accessSides } from '#policies/access/access-line'
 import { containsEnd } from '#policies/access/beyond'
 import { sharesPorts } from '#policies/access/overlap'
+import { keyOfObject } from '#policies/files/policy-manifest'
 import type { CompiledNamespace } from '#policies/reconcile/target-of-files'
 import { compiledNamespacesOf } from '#policies/reconcile/target-of-files'
+import { dependsOnDefault } from '#policies/store/cluster-default'
 import { deniesByDefault } from '#policies/store/lines/namespace-line'
 import type { Workspace } from '#policies/store/workspace'
+import { clusterDefaultsInFiles } from './check-cluster-default'
 import { closesAlone, portsOfTunnels } from './find-leaks'
 import type { CheckedFiles } from './known-ends'
 import type { DirectedAccess, OtherPolicy } from './other-policies'
@@ -26,11 +29,19 @@ export function rivalsOfAllowed(files: CheckedFiles, access: Access): readonly R
   const { workspace } = files
   const hasNoRule = (rule: DirectedAccess): boolean =>
     namespacesAt(workspace, [access[subjectSideOf(rule)]]).some(({ line }) => !deniesByDefault(line, rule.direction))
-  return otherPoliciesAt(workspace, access).flatMap(({ key, effects }) =>
+  const rivals = otherPoliciesAt(workspace, access).flatMap(({ key, effects }) =>
     [...effects().denies, ...effects().closes.filter(hasNoRule)]
       .filter((rule) => mayMatch(files, rule, access) && !isAddressException(rule, access))
       .map(({ direction }) => ({ key, direction })),
   )
+  return [...rivals, ...directions.flatMap((direction) => rivalsAtUnlistedEnd(workspace, access, direction))]
+}
+
+/** The files need not have a namespace that only `namespace *` closes. Its team can have policies elsewhere. */
+function rivalsAtUnlistedEnd(workspace: Workspace, access: Access, direction: Direction): readonly Rival[] {
+  const namespace = namespaceOfEnd(access[subjectSideOf({ direction })])
+  if (namespace === undefined || !dependsOnDefault(workspace, namespace)) return []
+  return clusterDefaultsInFiles(workspace).map((policy) => ({ key: keyOfObject(policy), direction }))
 }
 
 /** A deny rule for some addresses of a line's range is an exception to that line, as a `deny` line is. */

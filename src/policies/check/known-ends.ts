@@ -16,7 +16,12 @@ import type { EndDenies, StillWorks, TypedConnection, UnreadObject, WayFails } f
 export type CheckedFiles = { readonly workspace: Workspace; readonly objects: ObjectFacts | undefined }
 
 /** What the cluster's objects show about the checked files. */
+/** The policy of `namespace *` would close its `open` directions. If it has none, that policy would allow its DNS queries. */
+export type UnclosedNamespace = { readonly namespace: string; readonly open: readonly Direction[] }
+
 export type ObjectFacts = {
+  /** Returns undefined unless the objects are those of a whole running cluster. */
+  readonly findUnclosedNamespaces: () => readonly UnclosedNamespace[] | undefined
   /** True if the objects have each workload that a pattern names, so that they can decide it. */
   readonly knowsEnds: (pattern: Pattern) => boolean
   /** Returns the ends at which the policies may deny a connection of a pattern. With `present`, no future pod counts. */

@@ -14,6 +14,7 @@ import type { TierPolicy } from '#objects/model/tier-policy'
 import type { Access, AccessEnd, AccessPort } from '#policies/access/access'
 import { accessPort, allPorts, directions, everyone, peerSideOf, podsIn, subjectSideOf } from '#policies/access/access'
 import { accessOf, admittedAccessOf, deniedAccessOf, subjectOfPolicy } from '#policies/access/access-of'
+import { podsOfCalicoSelectors } from '#policies/access/calico-pods'
 import { sharesAddresses } from '#policies/access/overlap'
 import { nameOfPolicy } from '#policies/files/deployed-state'
 import { enforcesGuarantee, isClusterWide, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
@@ -91,9 +92,10 @@ function effectsOfCilium(policy: CiliumPolicy): PolicyEffects {
 /** Calico gives a NetworkPolicy this order in its default tier. */
 const networkPolicyOrder = 1000
 
-/** It reads no selector. Another tier also drops what none of its rules matches. */
+/** A selector that labels cannot express is taken for every pod. Another tier also drops what none of its rules matches. */
 function effectsOfCalico(policy: CalicoPolicy): PolicyEffects {
-  const subject = podsIn(policy.meta.namespace || '*')
+  const subject =
+    (policy.meta.namespace === '' && podsOfCalicoSelectors(policy)) || podsIn(policy.meta.namespace || '*')
   const accessWith = (...actions: readonly CalicoRule['action'][]): readonly DirectedAccess[] =>
     policy.directions.flatMap((direction) =>
       policy[direction]
@@ -107,8 +109,9 @@ function effectsOfCalico(policy: CalicoPolicy): PolicyEffects {
 }
 
 function accessOfCalicoRule(rule: CalicoRule, direction: Direction, subject: AccessEnd): readonly DirectedAccess[] {
-  const { nets } = direction === 'egress' ? rule.destination : rule.source
-  const peers = nets.map((cidr): AccessEnd => ({ kind: 'range', cidr, except: [] }))
+  const entity = direction === 'egress' ? rule.destination : rule.source
+  const ranges = entity.nets.map((cidr): AccessEnd => ({ kind: 'range', cidr, except: [] }))
+  const peers = ranges.length > 0 ? ranges : [podsOfCalicoSelectors(entity) ?? []].flat()
   const ports = rule.destination.ports.flatMap((port) =>
     portProtocols.map(
       (protocol): AccessPort =>

@@ -17,6 +17,7 @@ import type { PolicyFolder } from '#policies/reconcile/target'
 import { folderOf, policiesOfFolder } from '#policies/reconcile/target'
 import type { StoredRow } from '#policies/store/access-file'
 import { accessFormat, needsNamespaceLine } from '#policies/store/access-file'
+import { clusterDefaultOf, clusterFileOf } from '#policies/store/cluster-default'
 import { copiesOf } from '#policies/store/copied-decisions'
 import type { StoredFile } from '#policies/store/decision-store'
 import { homeFileOf, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
@@ -26,6 +27,7 @@ import { isPodsWord } from '#policies/store/lines/end-word'
 import { printRowSet } from '#policies/store/lines/row'
 import type { Workspace } from '#policies/store/workspace'
 import { accessFileOf, hasStoredLines, parseInput, storeOf } from '#policies/store/workspace'
+import { namespaceLinesOf, overriddenFieldOf } from './check-cluster-default'
 
 type FileProblem = { readonly namespaces: readonly string[]; readonly message: string }
 
@@ -42,6 +44,8 @@ export function rejectBrokenFiles(workspace: Workspace, namespaces: readonly str
 const problemsOf = memoize((workspace: Workspace) => [
   ...dividedNamespacesOf(workspace),
   ...misplacedLinesOf(workspace),
+  ...misplacedDefaultsOf(workspace),
+  ...overriddenLinesOf(workspace),
   ...unknownDnsOf(workspace),
   ...lostGuaranteesOf(workspace),
 ])
@@ -80,6 +84,28 @@ function misplacedLinesOf(workspace: Workspace): readonly FileProblem[] {
       const message = `${stored.place}: this file governs ${namespaces.join(' and ') || 'no namespace'}, so its line for ${printRowSet(stored.row)} has no effect; move it to ${paths.join(' and ')}`
       return { namespaces: [...meant, ...namespaces], message }
     })
+  })
+}
+
+/** No team may exempt its own namespace, and an included file would close clusters with other namespaces. */
+function misplacedDefaultsOf(workspace: Workspace): readonly FileProblem[] {
+  const own = accessPathOf(clusterFileOf(workspace)?.path ?? '')
+  return [...storeOf(workspace).values()].flatMap(({ file, isRoot }) => {
+    const { line, exemptions } = parseAccessOf(file).clusterDefault
+    if (isRoot || (line === undefined && exemptions.length === 0)) return []
+    const message = `${accessPathOf(file.path)} has ${line === undefined ? 'an exempt line' : 'the line "namespace *"'}, which applies to the whole cluster; move it to ${own}`
+    return { namespaces: [...workspace.keys()], message }
+  })
+}
+
+function overriddenLinesOf(workspace: Workspace): readonly FileProblem[] {
+  const { file, exempt = [] } = clusterDefaultOf(workspace) ?? {}
+  if (file === undefined) return []
+  return namespaceLinesOf(workspace).flatMap((line) => {
+    const field = overriddenFieldOf(line)
+    if (field === undefined || exempt.includes(line.name)) return []
+    const message = `the namespace ${line.name} cannot have ${field}, because "namespace *" closes both directions and allows DNS; first add the line "exempt ${line.name}" to ${accessPathOf(file.path)}`
+    return { namespaces: [line.name], message }
   })
 }
 

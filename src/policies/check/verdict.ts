@@ -59,6 +59,8 @@ export type TypedConnection = readonly [client: string, server: string]
 export type LineConflict =
   | Unfinished
   | RulesDiffer
+  | DefaultDiffers
+  | ExemptionLacks
   | LabelsDiffer
   | DnsDiffers
   | AddressesDiffer
@@ -86,6 +88,21 @@ export type RulesDiffer = RuleChanges & {
   readonly undefinedLines: readonly string[]
   /** The lines that would keep the rules which a person has added. */
   readonly unlisted: readonly string[]
+}
+
+/** The policy of `namespace *` is `missing`, does not follow the lines, or is `left` without that line. */
+export type DefaultDiffers = {
+  readonly kind: 'default-differs'
+  readonly namespace: string
+  readonly cause: 'missing' | 'outdated' | 'left'
+}
+
+/** The cluster has namespaces whose connections `namespace *` would change, and the access file at `path` does not exempt them. */
+export type ExemptionLacks = {
+  readonly kind: 'exemption-lacks'
+  readonly namespace: string
+  readonly path: string
+  readonly lacked: readonly string[]
 }
 
 /** The access file at `path` lacks these `workload` lines, so its rules do not select the workload's pods. */
@@ -145,6 +162,8 @@ export type EndDenies = ConflictOrigin & {
   readonly deniedBy?: string | undefined
   /** Set if that policy denies only because its tier passes nothing on. */
   readonly tier?: string | undefined
+  /** Set if the namespace has no lines, and `namespace *` closes it. */
+  readonly isClosedByDefault?: true
   /** The line at the other end, if there is one. */
   readonly line?: string | undefined
 }
@@ -282,7 +301,11 @@ export function stopsDeployment(conflict: LineConflict): boolean {
 
 /** True if the files agree with each other, and the objects contradict what one of them stores. */
 export function isOfStoredFact({ kind }: LineConflict): boolean {
-  return kind === 'dns-differs' || kind === 'addresses-differ' || kind === 'labels-differ'
+  return ['dns-differs', 'addresses-differ', 'labels-differ', 'exemption-lacks'].includes(kind)
+}
+
+export function needsCompiling({ kind }: LineConflict): boolean {
+  return kind === 'rules-differ' || kind === 'default-differs'
 }
 
 /** The result can have a glob, or a word that is not a namespace. */

@@ -7,6 +7,7 @@ import type { LabelSelector, SelectorExpression } from '#objects/model/selector'
 import { everyAddressExcept, podsIn, type SelectedPods, selectAll } from '#policies/access/access'
 import { requirementsOf, subtractPods } from '#policies/access/subtract-pods'
 import { everyPort } from '#policies/patterns/port-sets'
+import { printCalicoSelector } from '#policies/rules/calico-selector'
 import { printSubject, type TrialSubject, trialIdOf } from '#policies/trial/trial-marks'
 import type { DenyKind } from './deny-kinds'
 import type { DenyRule } from './deny-rule'
@@ -80,20 +81,12 @@ function renderCiliumSpec(namespace: string, selector: LabelSelector): object {
 }
 
 function renderCalicoSpec(namespace: string, selector: LabelSelector): object {
-  const terms = [`${calicoLabels.namespace} == '${namespace}'`, ...requirementsOf(selector).map(printCalicoTerm)]
+  const inNamespace: SelectorExpression = { key: calicoLabels.namespace, operator: 'In', values: [namespace] }
   return {
     order: isolationPriority,
-    selector: terms.join(' && '),
+    selector: printCalicoSelector([inNamespace, ...requirementsOf(selector)]),
     types: ['Ingress', 'Egress'],
     ingress: [{ action: 'Deny' }],
     egress: [{ action: 'Deny' }],
   }
-}
-
-function printCalicoTerm({ key, operator, values }: SelectorExpression): string {
-  const quoted = values.map((value) => `'${value}'`)
-  if (operator === 'Exists') return `has(${key})`
-  if (operator === 'DoesNotExist') return `!has(${key})`
-  if (operator === 'In' && quoted.length === 1) return `${key} == ${quoted[0]}`
-  return `${key} ${operator === 'In' ? 'in' : 'not in'} {${quoted.join(', ')}}`
 }

@@ -7,6 +7,7 @@ import { type DecisionLine, editDecisions } from '#policies/reconcile/edit-works
 import { editedSince } from '#policies/reconcile/edited-since'
 import { type Choices, reasonsOf } from '#policies/review/decide/choose-items'
 import { closedCluster } from '#policies/store/closed-cluster'
+import { isClosedByDefault } from '#policies/store/cluster-default'
 import { homeFileOf, parseDecisionsOf } from '#policies/store/decision-store'
 import { printDecision } from '#policies/store/decisions-text'
 import type { Outcome } from './close-namespaces'
@@ -75,7 +76,9 @@ function homesOf({ workspace }: Pick<ClusterAssessment, 'workspace'>, started: R
 
 function itemsOf(assessment: ClusterAssessment, started: ReadonlySet<string>): readonly ListedItem<NamespaceOpen>[] {
   if (!isClusterClosed(assessment.decisions)) return []
-  const open = [...namespacesToStart(assessment, ['all'])].filter((name) => !started.has(name))
+  const open = [...namespacesToStart(assessment, ['all'])].filter(
+    (name) => !started.has(name) && !isClosedByDefault(assessment.workspace, name),
+  )
   return openNamespaceItems(assessment, open, homeOfClosedCluster(assessment))
 }
 

@@ -8,6 +8,7 @@ import { findLostCall, objectFactsOf } from '#policies/assessment/object-facts'
 import { platformLineOf, resolversOf } from '#policies/assessment/present-platform'
 import { findSelectedWorkloads, findUnrelatedWorkloads, workloadPodsOf } from '#policies/assessment/selected-workloads'
 import { namespacesWithRulesOf } from '#policies/assessment/stated-cuts'
+import { chooseDefaultApi } from '#policies/deny/choose-default-api'
 import type { Pattern } from '#policies/patterns/pattern'
 import { problemOfEnd, problemOfServer } from '#policies/reach/check-names'
 import { populationOf } from '#policies/reach/population'
@@ -34,6 +35,7 @@ export function knownObjectsOf(assess: Assessor): KnownObjects {
       ...facts,
       resolvePodAddresses: (pattern) => resolvePodAddresses(inventory, pattern),
       findResolvers: (namespace) => resolversOf(viewOf(assessment, namespace)),
+      chooseDefaultApi: () => chooseDefaultApi(assessment.context.cluster),
       platformOf: (namespace) => platformLineOf(viewOf(assessment, namespace)),
       findSelected: (pods) => findSelectedWorkloads(assessment, pods),
       findUnrelated: (line) => findUnrelatedWorkloads(assessment, line),

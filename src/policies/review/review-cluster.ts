@@ -9,7 +9,7 @@ import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { directions } from '#policies/access/access'
 import { type Assessor, type ClusterAssessment, createAssessor } from '#policies/assessment/assess-cluster'
 import { collectEvidence, type Evidence } from '#policies/assessment/collect-evidence'
-import { closedToday } from '#policies/assessment/denied-today'
+import { closedToday, isClosedOnlyByDefault } from '#policies/assessment/denied-today'
 import { statesOfReview } from '#policies/assessment/judge-guarantees'
 import {
   type Assessed,
@@ -331,7 +331,7 @@ function isStarted(assessed: NamespacePolicies & Pick<Assessed, 'input' | 'parse
   const policies = [...parsed.cluster.networkPolicies.values(), ...parsed.cluster.ciliumPolicies.values()]
   return (
     directions.some((direction) => hasDefaultDeny(assessed, direction)) ||
-    closedToday(assessed).length > 0 ||
+    (closedToday(assessed).length > 0 && !isClosedOnlyByDefault(assessed)) ||
     rememberedDirections(namespace, input).length > 0 ||
     policies.some(
       ({ meta }) =>

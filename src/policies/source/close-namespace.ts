@@ -27,7 +27,7 @@ export function closeNamespaces(given: Workspace, namespaces: readonly string[],
       throw badRequest(`${name} has its namespace line already; close a further direction with portolan policy review`)
     if (cluster.findSelected(podsIn(name)).length === 0)
       throw badRequest(
-        `the input has no workload in ${name}${didYouMean(name, cluster.namespaces()) ?? '; name its manifests with --from'}`,
+        `the input has no workload in ${name}${didYouMean(name, cluster.namespaces()) ?? '; name its manifests with --from, or its cluster with --context'}`,
       )
   }
   const closed = compileSource(namespaces.reduce(withNamespaceLine, compiled), setting)

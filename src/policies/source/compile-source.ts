@@ -5,6 +5,7 @@ import { printRef } from '#base/finding'
 import { once } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import { directions, peerSideOf, subjectSideOf } from '#policies/access/access'
+import { compareClusterDefault } from '#policies/check/check-cluster-default'
 import type { ComparedNamespace } from '#policies/check/compare-source'
 import { comparisonOf, describeDifferences } from '#policies/check/compare-source'
 import { isolates, placeOfRule } from '#policies/check/find-leaks'
@@ -15,12 +16,15 @@ import { editedSince } from '#policies/reconcile/edited-since'
 import { hasOwnDefaultDeny } from '#policies/reconcile/namespace-state'
 import { knownDecisions, settleLines } from '#policies/reconcile/settle-lines'
 import { convertedNamespaceOf } from '#policies/reconcile/target-of-files'
+import { clusterDefaultOf } from '#policies/store/cluster-default'
 import { accessPathOf, patternWithId } from '#policies/store/decisions'
 import { printRemoval } from '#policies/store/decisions-text'
 import { deniesByDefault } from '#policies/store/lines/namespace-line'
 import { connectionsOfTitle } from '#policies/store/titled-ends'
 import type { Workspace } from '#policies/store/workspace'
 import { hasStoredLines } from '#policies/store/workspace'
+import { withClusterDefault } from './close-cluster'
+import { compileClusterDefault } from './compile-cluster-default'
 import { completePlatforms, renewPlatforms, warningsOfPlatforms, withUncheckedLines } from './complete-platform'
 import { convertAllNamespaces } from './convert-files'
 import { warningsOfCopies } from './current-copies'
@@ -48,14 +52,23 @@ export function compileSource(given: Workspace, setting: LinesSetting, options: 
   )
 }
 
-type CompileOptions = { readonly storesRemovals?: boolean; readonly hasOnlyCopies?: boolean }
+type CompileOptions = {
+  readonly storesRemovals?: boolean
+  readonly hasOnlyCopies?: boolean
+  /** Set for `--close '*'`. */
+  readonly closesCluster?: boolean
+}
 
 function compileLines(
   given: Workspace,
   setting: LinesSetting,
-  { storesRemovals = true, hasOnlyCopies = false }: CompileOptions,
+  { storesRemovals = true, hasOnlyCopies = false, closesCluster = false }: CompileOptions,
 ): LinesOutcome {
-  const completed = renewPlatforms(completePlatforms(given, setting), setting)
+  const stored = clusterDefaultOf(given)
+  // A typed `namespace *` gets its exemptions before it gets a policy.
+  const isTyped = stored !== undefined && (stored.api === undefined || stored.dns === undefined)
+  const closed = closesCluster || isTyped ? withClusterDefault(given, setting) : { workspace: given, addedLines: [] }
+  const completed = compileClusterDefault(renewPlatforms(completePlatforms(closed.workspace, setting), setting))
   const resolved = resolveTypedLines(convertAllNamespaces(completed, setting), setting)
   const typed = defineWords(resolved.workspace, ({ place }) => place, setting)
   const inherited = withInheritedWorkloads({ workspace: typed, objects: setting.objects?.(typed) }, ['allow'])
@@ -84,7 +97,12 @@ function compileLines(
     ...warningsOfCopies(workspace, names),
     ...warningsOfWrite(given, workspace),
   ]
-  const report = { ...reportOf(verdict, warnings), ...describeDifferences(edited, compared), addedLines }
+  const report = {
+    ...reportOf(verdict, warnings),
+    ...describeDifferences(edited, compared),
+    addedLines: [...closed.addedLines, ...addedLines],
+    clusterDefault: compareClusterDefault(closed.workspace),
+  }
   return { report, edited: editedSince(given, workspace) }
 }
 

@@ -45,7 +45,7 @@ export function renewPlatforms(workspace: Workspace, setting: LinesSetting): Wor
     const { platform } = parseAccessOf(file).context
     return withPlatformLine(
       file,
-      conflicts.reduce((line, conflict) => withPresentFact(line, conflict, cluster), platform),
+      conflicts.reduce((line, conflict) => withPresentFact(line, conflict, cluster, workspace), platform),
     )
   })
   return renewed.length === 0 ? workspace : withStoredFiles(workspace, renewed)
@@ -70,9 +70,16 @@ export function withUncheckedLines(
   return files.length === 0 ? workspace : withStoredFiles(workspace, files)
 }
 
-function withPresentFact(line: PlatformLine, conflict: PlatformConflict, cluster: KnownCluster): PlatformLine {
+function withPresentFact(
+  line: PlatformLine,
+  conflict: PlatformConflict,
+  cluster: KnownCluster,
+  workspace: Workspace,
+): PlatformLine {
   if (conflict.kind === 'dns-differs') {
-    const present = cluster.findResolvers(conflict.namespace)
+    // Any namespace shows the resolvers for `namespace *`.
+    const [namespace = conflict.namespace] = workspace.has(conflict.namespace) ? [] : workspace.keys()
+    const present = cluster.findResolvers(namespace)
     const typed = (line.dns?.servers ?? []).filter(({ kind }) => kind !== 'pods')
     const ports = [...present.ports, ...(typed.length === 0 ? [] : (line.dns?.ports ?? []))]
     return { ...line, dns: { servers: distinctEnds([...present.servers, ...typed]), ports: distinctValues(ports) } }

@@ -1,6 +1,7 @@
 /** The result of `policy compile`, `policy allow` and `policy block`, as one serializable value. */
 
 import type {
+  DefaultDiffers,
   FilesVerdict,
   LineDoubt,
   LineNote,
@@ -20,6 +21,8 @@ export type LinesReport = RuleChanges &
     /** The lines that `allow` or `block` has added to the access files, and removed from them. */
     readonly addedLines: readonly string[]
     readonly removedLines: readonly string[]
+    /** Set if a compile has found that the policy of `namespace *` does not follow the lines. */
+    readonly clusterDefault?: DefaultDiffers['cause'] | undefined
     /** Set if nothing was written, because the write would have added the conflicts. */
     readonly isRefused?: true
     /** The doubts of the check come first. */

@@ -1,6 +1,7 @@
 /** What a command on the lines gets from its caller. Objects are read only if the files do not decide it. */
 
 import type { KnownPod } from '#flows/directory'
+import type { ClusterDefaultApi } from '#objects/model/cluster-default'
 import type { Labels } from '#objects/model/meta'
 import type { SelectedPods } from '#policies/access/access'
 import { checkFiles } from '#policies/check/check-files'
@@ -53,6 +54,8 @@ export type KnownCluster = ObjectFacts & {
   readonly declaredCallsOf: (namespace: string) => readonly Pattern[]
   /** Returns the queries that the pods of a namespace need, whatever its `platform` line has. */
   readonly findResolvers: (namespace: string) => NonNullable<PlatformLine['dns']>
+  /** Returns the API for the policy of `namespace *`. It throws a `QueryError` if the plugin has none. */
+  readonly chooseDefaultApi: () => ClusterDefaultApi
   readonly platformOf: (namespace: string) => PlatformLine
   /** Returns the pattern with a workload in place of the address of each of its pods. */
   readonly resolvePodAddresses: (pattern: Pattern) => Pattern

@@ -14,6 +14,8 @@ import { decisionsFile } from './decisions'
 import { parseGroupLine, rowsOf } from './decisions-text'
 import type { Annotated, Statement } from './line-fields'
 import { choiceOf, parseFormat, parsingOnce, rejectUnreadableLine, splitAtFields, splitVerb } from './line-fields'
+import type { ClusterDefaultLines } from './lines/cluster-default-lines'
+import { isDefaultLine, parseDefaultLine, parseExemption } from './lines/cluster-default-lines'
 import { linesOfRow } from './lines/expand-row'
 import { linesOfStated, statedPatternsOf } from './lines/expand-stated'
 import type { NamespaceLine } from './lines/namespace-line'
@@ -38,6 +40,7 @@ export type AccessOutline = Omit<StoredAccess, 'lines'> & {
   /** The `allow`, `wait` and `deny` lines. */
   readonly connections: readonly Statement[]
   readonly groups: readonly StatedGroup[]
+  readonly clusterDefault: ClusterDefaultLines
   /** The comments of the other lines, by `keyOfHead`. */
   readonly notes: ReadonlyMap<string, Annotated>
   /** The comments that are not directly above a line. */
@@ -63,7 +66,7 @@ export type StoredRow = Annotated & {
 
 export const accessHeader = '# Who may call whom. After an edit, run: portolan policy compile'
 
-const verbs = [...accessVerbs, 'format', 'platform', 'namespace', 'group', 'workload']
+const verbs = [...accessVerbs, 'format', 'platform', 'namespace', 'exempt', 'group', 'workload']
 
 /** Parses the file, and throws for a line that it cannot read. `path` names the file in errors. */
 export function parseAccessFile(text: string, path: string): AccessFile {
@@ -97,10 +100,13 @@ export function parseAccessOutline(text: string, path: string): AccessOutline {
   const [platform] = parseHeads(byVerb.get('platform') ?? [], ({ rest, place }) =>
     parsePlatform(rest.replace(/^\|/, ''), place),
   )
+  const ofNamespaces = groupBy(byVerb.get('namespace') ?? [], isDefaultLine)
+  const defaults = parseHeads(ofNamespaces.get(true) ?? [], ({ rest, place }) => parseDefaultLine(rest, place))
+  const exemptions = parseHeads(byVerb.get('exempt') ?? [], ({ rest, place }) => parseExemption(rest, place))
   const context: LineContext = {
     platform: platform ?? unknownPlatform,
     namespaces: joinNamespaces(
-      parseHeads(byVerb.get('namespace') ?? [], ({ rest, place }) => parseNamespaceLine(rest, place)),
+      parseHeads(ofNamespaces.get(false) ?? [], ({ rest, place }) => parseNamespaceLine(rest, place)),
     ),
     workloads: indexWorkloads(
       parseHeads(byVerb.get('workload') ?? [], ({ rest, place }) => parseWorkload(rest, place)),
@@ -116,6 +122,7 @@ export function parseAccessOutline(text: string, path: string): AccessOutline {
     hasPlatform: platform !== undefined,
     connections: statements.filter(({ verb }) => accessVerbs.some((one) => one === verb)),
     groups,
+    clusterDefault: { line: defaults.findLast(({ api }) => api !== undefined) ?? defaults[0], exemptions },
     notes,
     comments,
   }

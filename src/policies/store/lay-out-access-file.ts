@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import { compareText } from '#base/text'
 import { accessVerbs } from '#policies/access/access-line'
 import type { PatternEnd } from '#policies/patterns/pattern'
+import { printClusterDefaultLines } from '#policies/store/lines/cluster-default-lines'
 import { isPodsWord } from '#policies/store/lines/end-word'
 import { printNamespaceLine } from '#policies/store/lines/namespace-line'
 import { printPlatformLine } from '#policies/store/lines/platform-line'
@@ -68,6 +69,7 @@ export function layOutAccessFile(old: AccessFile, layout: AccessLayout, newline:
   const heads = [
     ...(hasPlatform ? [printPlatformLine(context.platform)] : []),
     ...[...context.namespaces.values()].map(printNamespaceLine).sort(),
+    ...printClusterDefaultLines(old.clusterDefault),
     ...older.heads,
     ...new Set(groups.map((group) => printGroupLine(group, group.reason)).sort()),
   ]

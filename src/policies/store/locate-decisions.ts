@@ -58,15 +58,16 @@ export function chooseDecisionsFile({ directories, fileIn, root, fileCount }: Ca
   return fileIn(directories.find(hasHome) ?? directories[0] ?? '')
 }
 
-/** True if the file at the root has only patterns, and is one of several. It then does not take the decisions of single namespaces. */
+/** True if the file at the root has only patterns and `namespace *`, and is one of several. It then does not take the decisions of single namespaces. */
 function isOnlyShared(file: StoredFile, fileCount: number): boolean {
   if (fileCount < 2) return false
   // The review reports a broken file when it reads the decisions.
   const parsed = undefinedOnError(() => parseDecisionsOf(file))
+  if (parsed === undefined) return false
+  const { namespaces, clusterDefault } = parseAccessOf(file)
   return (
-    parsed !== undefined &&
-    parsed.patterns.length + parsed.groups.length > 0 &&
-    parsed.decisions.length + parsed.directions.size + parseAccessOf(file).namespaces.length === 0
+    parsed.patterns.length + parsed.groups.length + clusterDefault.exemptions.length > 0 &&
+    parsed.decisions.length + parsed.directions.size + namespaces.length === 0
   )
 }
 

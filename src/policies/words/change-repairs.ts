@@ -183,7 +183,9 @@ function lineRepairsOf(
     case 'namespace-open':
       return [
         {
-          intro: `This blocks all calls of ${joinWithLimit(situation.namespaces, 3)} but those that its manifests declare:`,
+          intro: situation.isClosedByDefault
+            ? `This gives ${joinWithLimit(situation.namespaces, 3)} its own lines, and allows the calls that its manifests declare:`
+            : `This blocks all calls of ${joinWithLimit(situation.namespaces, 3)} but those that its manifests declare:`,
           commands: [compile(situation.namespaces.map((name) => shellCommand` --close ${name}`).join(''))],
         },
       ]

@@ -2,6 +2,7 @@
 
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, pluralize } from '#base/text'
+import { describeClosedByDefault } from '#objects/model/cluster-default'
 import { accessFile } from '#policies/access/access-line'
 import type {
   ConnectionConflict,
@@ -17,6 +18,7 @@ import type {
   WayFails,
   WrongEnd,
 } from '#policies/check/verdict'
+import { needsCompiling } from '#policies/check/verdict'
 import type { FilesConflict } from '#policies/items/codes/files-conflict'
 import type { FilesUnchecked } from '#policies/items/codes/files-unchecked'
 import { decisionsFile } from '#policies/store/decisions'
@@ -27,12 +29,12 @@ import { firstLines } from './phrases'
 
 export function wordFilesConflict({ conflicts }: FilesConflict): CodeWords {
   const causes = firstLines(conflicts.flatMap(wordConflict), 5).map(why)
-  const needsCompiling = conflicts.some(({ kind }) => kind === 'rules-differ')
+  const isUncompiled = conflicts.some(needsCompiling)
   const renamings = conflicts.flatMap((conflict) => (conflict.kind === 'successor-lacks' ? renameFlag(conflict) : []))
-  const compiling = fix(`run portolan policy compile${needsCompiling ? '' : [...new Set(renamings)].join('')}`)
+  const compiling = fix(`run portolan policy compile${isUncompiled ? '' : [...new Set(renamings)].join('')}`)
   const queries = conflicts.flatMap((conflict) => (conflict.kind === 'lookup-fails' ? conflict.queries : []))
   const allowing = queries.map(([client, server]) => fix(shellCommand`add --allow ${`${client} -> ${server}`}`))
-  return { facts: [...causes, ...(needsCompiling || renamings.length > 0 ? [compiling] : []), ...allowing.slice(0, 4)] }
+  return { facts: [...causes, ...(isUncompiled || renamings.length > 0 ? [compiling] : []), ...allowing.slice(0, 4)] }
 }
 
 export function wordFilesUnchecked({ doubts }: FilesUnchecked): CodeWords {
@@ -40,6 +42,12 @@ export function wordFilesUnchecked({ doubts }: FilesUnchecked): CodeWords {
 }
 
 const renewingAdvice = 'To renew that line, run portolan policy compile with --context or --from.'
+
+const defaultDifferences = {
+  missing: 'The line "namespace *" has no policy.',
+  outdated: 'The policy of "namespace *" does not follow its exempt lines or its platform line.',
+  left: 'The line "namespace *" is gone, but its policy still closes new namespaces.',
+}
 
 export function wordConflict(conflict: LineConflict): readonly string[] {
   switch (conflict.kind) {
@@ -57,6 +65,13 @@ export function wordConflict(conflict: LineConflict): readonly string[] {
       ]
     case 'rules-differ':
       return wordDifferences(conflict)
+    case 'default-differs':
+      return [defaultDifferences[conflict.cause]]
+    case 'exemption-lacks':
+      return [
+        `"namespace *" would change the connections of ${joinWithLimit(conflict.lacked, 5)}, which ${conflict.path} does not exempt.`,
+        "To exempt them, run portolan policy compile --close '*' with --context. To close one, give it a namespace line.",
+      ]
     case 'unfinished':
       return [
         `No review of ${conflict.namespace} has been READY, so its default deny can cut connections that nobody has decided.`,
@@ -108,6 +123,8 @@ function wordConnection(conflict: ConnectionConflict): string {
         return `The ${conflict.direction} of ${conflict.namespace} denies ${title}, because ${conflict.deniedBy} selects its pods, and the tier ${conflict.tier} passes nothing on. Add an Allow or a Pass rule to that tier.`
       if (conflict.deniedBy !== undefined)
         return `The ${conflict.direction} of ${conflict.namespace} denies ${title} by a deny rule of ${conflict.deniedBy}, which no line can override. Narrow that rule, or remove the line.`
+      if (conflict.isClosedByDefault)
+        return `The ${conflict.direction} of ${conflict.namespace} denies ${title}. That is because ${describeClosedByDefault(conflict.namespace)}.`
       if (conflict.isElsewhere)
         return `The ${conflict.direction} of ${conflict.namespace} denies ${title} by a policy that is not in this directory. Allow the connection where the policies of ${conflict.namespace} are written too.`
       return conflict.line === undefined

@@ -103,7 +103,15 @@ export function wordRemovedDenyPolicies({
   guarantee,
   isOutdated,
   outrankedBy,
+  reopened,
 }: DenyPolicyRemoved): CodeWords {
+  if (reopened !== undefined) {
+    const lines = reopened.includes('*') ? 'deletes the line "namespace *"' : `exempts ${joinWithLimit(reopened, 3)}`
+    return {
+      facts: [why(`the change ${lines}`)],
+      accepting: 'Go on. No policy then limits what those pods call, or who calls them.',
+    }
+  }
   const names = joinWithLimit(policies, 3)
   if (guarantee === null)
     return {

@@ -1,5 +1,6 @@
 /** Lays out the result of `policy compile`, `policy allow` and `policy block`: the result, the files and the next step. */
 
+import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
 import type { LineConflict, LineLeftOpen, LookupFails, TypedConnection, WrongEnd } from '#policies/check/verdict'
@@ -38,7 +39,7 @@ export type LinesAction =
   /** Each is `OLD=NEW`. */
   | { readonly kind: 'rename'; readonly renamings: readonly string[]; readonly oldLabels?: string | undefined }
   | { readonly kind: 'close'; readonly namespaces: readonly string[] }
-  | { readonly kind: 'compile' | 'check' }
+  | { readonly kind: 'compile' | 'check' | 'close-cluster' }
 
 export type LinesLayout = Pick<LinesSetting, 'commandOf'> & {
   readonly action: LinesAction
@@ -50,6 +51,8 @@ export type LinesLayout = Pick<LinesSetting, 'commandOf'> & {
   /** Those of `paths` that were deleted. */
   readonly deletedPaths?: readonly string[]
   readonly compileCommand: string
+  /** Set if `namespace *` has closed the namespaces of `--close` already. */
+  readonly wasClosed?: boolean
   /** How the changed policies are deployed. */
   readonly deployment: Parameters<typeof layOutEditedFiles>[0] | undefined
   /** Set if CODEOWNERS names the decisions file, and not the access file. */
@@ -84,6 +87,7 @@ export function layOutLines(report: LinesReport, layout: LinesLayout): readonly 
       isCheck ? 'Would deny' : 'Denies',
       report.defaultDenies.map((one) => `all other ${one}`),
     ),
+    ...field('Cluster', report.clusterDefault ? [wordClusterDefault(report.clusterDefault, isCheck)] : []),
     ...field(
       isCheck ? 'Outdated' : 'Wrote',
       layout.paths.filter((path) => !layout.deletedPaths?.includes(path)),
@@ -95,6 +99,13 @@ export function layOutLines(report: LinesReport, layout: LinesLayout): readonly 
       : layOutNextStep(report, layout)),
     ...layOutLaterRemovals(report, layout.directory, layout.action.kind === 'rename' ? layout.action : undefined),
   ]
+}
+
+function wordClusterDefault(cause: NonNullable<LinesReport['clusterDefault']>, isCheck: boolean): string {
+  if (isCheck) return wordConflict({ kind: 'default-differs', namespace: '*', cause }).join(' ')
+  return cause === 'left'
+    ? 'The namespaces without a line will be open again, and so will each future one.'
+    : 'Every namespace that is not exempt denies all traffic without a line, except DNS. So does each future one.'
 }
 
 export function layOutFindings(
@@ -164,7 +175,8 @@ function verdictOf(report: LinesReport, { action, paths }: LinesLayout): Block {
     : block('UNKNOWN', `${follows}, but the files do not show that every line has its effect.`)
 }
 
-function layOutConflict(conflict: LineConflict, { action, commandOf, directory }: LinesLayout): readonly Block[] {
+function layOutConflict(conflict: LineConflict, layout: LinesLayout): readonly Block[] {
+  const { action, commandOf, directory, compileCommand } = layout
   if (action.kind === 'remove' && conflict.kind === 'rule-admits')
     return field('Cause', [wordAdmittingRule(conflict, false)])
   const cause = field('Cause', wordConflict(conflict))
@@ -176,6 +188,13 @@ function layOutConflict(conflict: LineConflict, { action, commandOf, directory }
     commands: [commandOf(verb, conflict.connection)],
   })
   if (conflict.kind === 'successor-lacks') return [...cause, ...layOutLackedLine(conflict, directory)]
+  if (conflict.kind === 'end-denies' && conflict.isClosedByDefault) {
+    const commands = [
+      compileCommand + shellCommand` --close ${conflict.namespace}`,
+      commandOf('allow', conflict.connection),
+    ]
+    return [...cause, { kind: 'commands', label: 'Fix', intro: 'Give it lines, and allow the call there:', commands }]
+  }
   if (conflict.kind === 'wrong-end') return [...cause, ...layOutMeant(conflict, commandOf)]
   if (conflict.kind === 'lookup-fails') return [...cause, ...layOutQueries(conflict, commandOf)]
   if (action.kind === 'block' && conflict.kind === 'rule-admits' && conflict.line !== undefined && conflict.admitted) {
@@ -307,7 +326,7 @@ export function wordConversion(paths: readonly string[], lacksCodeOwner: boolean
 }
 
 function layOutNextStep(
-  { status, conflicts, warnings, defaultDenies }: LinesReport,
+  { status, conflicts, warnings, defaultDenies, clusterDefault }: LinesReport,
   { action, paths, compileCommand, deployment }: LinesLayout,
 ): readonly Block[] {
   if (action.kind === 'check')
@@ -322,7 +341,10 @@ function layOutNextStep(
         'Commit the files. A new default deny blocks every connection without a line, so check recorded traffic with portolan policy review first.',
       ]),
     ]
-  return deployment === undefined ? [] : layOutEditedFiles(deployment)
+  if (deployment === undefined) return []
+  const permit = (command: string): string =>
+    clusterDefault === 'left' && command.startsWith('portolan ') ? `${command} --open '*'` : command
+  return layOutEditedFiles({ ...deployment, enforce: deployment.enforce.map(permit) })
 }
 
 export function wordSpared({ denial, allowed, place }: LineLeftOpen): string {

@@ -106,13 +106,14 @@ type TrialStepLayout = {
   readonly directory: string
   readonly deployment: Pick<ApplyPlan, 'due' | 'enforce'> | undefined
   readonly editedNamespaces?: readonly string[]
+  readonly wasClosed?: boolean
 }
 
 /** No setting declares a call that is only in the code, so a new namespace is offered a trial. */
 export function layOutTrialStep(
   { conflicts }: LinesReport,
   closed: readonly string[],
-  { directory, deployment, editedNamespaces = [] }: TrialStepLayout,
+  { directory, deployment, editedNamespaces = [], wasClosed }: TrialStepLayout,
 ): readonly Block[] {
   if (conflicts.length > 0) return []
   const enforce = deployment?.enforce ?? []
@@ -122,7 +123,8 @@ export function layOutTrialStep(
     'Commit the files. Any call without a line will fail. To keep such calls working while you record them, start a trial:'
   const trial = [
     ...(others.length === 0 ? [] : [applyCommandOf(directory, others)]),
-    `${applyCommandOf(directory, closed)} --trial 7d`,
+    // The trial of an apply keeps today's access, and such a namespace has none.
+    wasClosed ? `portolan policy trial${namespaceFlagsOf(closed)}` : `${applyCommandOf(directory, closed)} --trial 7d`,
   ]
   return [
     ...layOutUndeployed(deployment),
@@ -132,5 +134,9 @@ export function layOutTrialStep(
 }
 
 function applyCommandOf(directory: string, namespaces: readonly string[]): string {
-  return shellCommand`portolan policy apply ${directory}` + namespaces.map((name) => shellCommand` -n ${name}`).join('')
+  return shellCommand`portolan policy apply ${directory}` + namespaceFlagsOf(namespaces)
+}
+
+function namespaceFlagsOf(namespaces: readonly string[]): string {
+  return namespaces.map((name) => shellCommand` -n ${name}`).join('')
 }

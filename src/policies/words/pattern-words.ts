@@ -3,6 +3,7 @@
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { wordConnections } from '#network/policy/connection-text'
+import { describeClosedByDefault } from '#objects/model/cluster-default'
 import type { ChangedPatterns } from '#policies/change/changed-patterns'
 import type { GuaranteeUnknown } from '#policies/items/codes/guarantee-unknown'
 import type { ExampleConnection, GuaranteeViolated } from '#policies/items/codes/guarantee-violated'
@@ -186,7 +187,12 @@ export function wordUnmatchedPattern({
   }
 }
 
-export function wordOpenNamespace({ namespaces, isSeries, isNew }: NamespaceOpen): CodeWords {
+export function wordOpenNamespace({ namespaces, isSeries, isNew, isClosedByDefault }: NamespaceOpen): CodeWords {
+  if (isClosedByDefault)
+    return {
+      facts: namespaces.map((name) => why(describeClosedByDefault(name))),
+      accepting: 'Go on. Its pods can then reach only cluster DNS, and no client reaches them.',
+    }
   const flags = namespaces.slice(0, 3).map((name) => `--start ${name}`)
   return {
     facts: [

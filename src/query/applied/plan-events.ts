@@ -14,10 +14,11 @@ import { dependencyKeyOf } from '#flows/group-dependencies'
 import { type Instant, microsPerSecond, parseInstant, printInstant } from '#flows/instant'
 import { workloadIdOfPod } from '#flows/pod-workload'
 import type { Cluster } from '#objects/model/cluster'
+import { describeClosedByDefault, isOnlyClusterDefault, printClosingCommand } from '#objects/model/cluster-default'
 import type { DenyPurpose } from '#objects/model/deny-marks'
 import type { Meta } from '#objects/model/meta'
 import { workloadKey } from '#objects/model/workload'
-import { type Need, ownersOf, portTitle } from '#policies/needs/need'
+import { type Need, ownersOf, portTitle, subjectOf } from '#policies/needs/need'
 import type { Trial } from '#policies/trial/list-trials'
 import type { BlockedConnection, WantedEvent } from '#wire/applied-record'
 import { describeAppliedTrial } from './applied-trial'
@@ -57,7 +58,11 @@ export function planEvents(cluster: Cluster, { blocked, interrupted, trials }: P
     const objects = [...workload, ...own.flatMap(({ pods }) => pods)]
     if (objects.some((meta) => isIgnoredByAnnotation(cluster, meta, 'flow.failing'))) continue
     const eventsOf = (one: BlockedNeed, key = one.connection.id): WantedEvent[] =>
-      eventsOn([...workload, ...one.pods.slice(0, maxOfWorkload.pods)], key, noticeOfBlocked(one, owner.namespace))
+      eventsOn(
+        [...workload, ...one.pods.slice(0, maxOfWorkload.pods)],
+        key,
+        noticeOfBlocked(cluster, one, owner.namespace),
+      )
     expected.push(
       own
         .filter(({ connection, isIntended }) => connection.isExpected && !isIntended)
@@ -137,7 +142,8 @@ export function eventsOn(objects: readonly Meta[], key: string, notice: Notice):
 }
 
 /** Everyone in the namespace can read an Event, so it names only that namespace's policies. */
-function noticeOfBlocked({ connection, isIntended, purpose }: BlockedNeed, namespace: string): Notice {
+function noticeOfBlocked(cluster: Cluster, blocked: BlockedNeed, namespace: string): Notice {
+  const { connection, isIntended, purpose } = blocked
   const { id, title, isExpected } = connection
   // The cluster can lack the latest decisions, so the user may have denied even a connection that used to work.
   const advice = isExpected
@@ -151,6 +157,7 @@ function noticeOfBlocked({ connection, isIntended, purpose }: BlockedNeed, names
     `Network policy blocks ${title} at ${printDenyingEnds(denials)}.`,
     printPast(connection),
     printLastAttempt(connection.lastAttempt),
+    ...(isIntended ? [] : adviseClosedByDefault(cluster, blocked)),
     isIntended
       ? `It is blocked on purpose, by ${printPurpose(purpose)}.`
       : `Its id is ${id}. ${advice}, run: ${reviewCommand(namespace)}`,
@@ -162,6 +169,15 @@ function noticeOfBlocked({ connection, isIntended, purpose }: BlockedNeed, names
     firstTime: connection.since,
     lastTime: connection.lastAttempt,
   }
+}
+
+function adviseClosedByDefault(cluster: Cluster, { need, connection }: BlockedNeed): readonly string[] {
+  const namespaces = connection.denials.flatMap(({ direction, policies }) =>
+    isOnlyClusterDefault(cluster, policies) ? (subjectOf(need, direction).owner?.namespace ?? []) : [],
+  )
+  return [...new Set(namespaces)].map(
+    (name) => `The namespace ${describeClosedByDefault(name)}. "${printClosingCommand(name)}" gives it lines.`,
+  )
 }
 
 function printPurpose(purpose: DenyPurpose | undefined): string {

@@ -7,7 +7,7 @@ import type { Context } from '#diagnosis/context/context'
 import { contextWithMesh } from '#diagnosis/context/mesh'
 import { needsNoRule } from '#diagnosis/context/platform/address-rules'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
-import { evaluateConnection } from '#diagnosis/context/policies'
+import { evaluateConnection, preparedPoliciesOf } from '#diagnosis/context/policies'
 import { declaredConnectionsOf } from '#diagnosis/dependencies/declared-connections'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { podOfSet } from '#diagnosis/dependencies/pod-sets'
@@ -16,9 +16,13 @@ import { servingBackends } from '#diagnosis/dependencies/stages/policy'
 import type { Answer, AnswerCause } from '#diagnosis/verdict/answer'
 import { prepareChange } from '#diagnosis/verdict/change/check-change'
 import type { Question } from '#diagnosis/verdict/question'
+import { classOf } from '#network/policy/evaluate/classify'
 import type { EndpointConnection } from '#network/policy/evaluate/endpoint'
+import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { parseManifestText } from '#objects/manifests/parse-text'
+import { describeClosedByDefault, isOnlyClusterDefault, printClosingCommand } from '#objects/model/cluster-default'
 import { refOf } from '#objects/model/meta'
+import { directions } from '#policies/access/access'
 import { blockFinderOf, type IntendedBlock } from '#policies/assessment/find-block'
 import { type AllowingPolicy, allowingPolicies } from '#policies/generate/allowing-policies'
 import { defaultDenyLabel } from '#policies/reconcile/own-policies'
@@ -78,7 +82,9 @@ export function withAllowRule(given: Context, { asked, url }: Question, answer: 
   const block = answer.causes.some(mayBeDenial) ? findBlock(given, calls.flatMap(deniedConnectionsOf)) : undefined
   if (block !== undefined)
     return { ...answer, causes: answer.causes.map((cause) => (mayBeDenial(cause) ? asIntended(cause, block) : cause)) }
-  const [fix] = (lead ? calls : []).flatMap((call) => fixOf(contextWithMesh(given), call) ?? [])
+  const [fix] = (lead ? calls : []).flatMap(
+    (call) => fixOfClusterDefault(given, call) ?? fixOf(contextWithMesh(given), call) ?? [],
+  )
   if (fix === undefined) return { ...answer, causes: answer.causes.map((cause) => withIntentOfSetting(given, cause)) }
   const causes = answer.causes.map((cause) => {
     if (!isDenial(cause)) return cause
@@ -106,6 +112,23 @@ function withIntentOfSetting(context: Context, cause: AnswerCause): AnswerCause 
     .filter(({ resolution: { dependency } }) => settings.has(`${printRef(refOf(dependency.from))} ${dependency.path}`))
     .map(({ resolution }) => findBlock(context, deniedConnectionsOf(resolution)))
   return blocks[0] !== undefined && blocks.every(Boolean) ? asIntended(cause, blocks[0]) : cause
+}
+
+/** A namespace that only `namespace *` closes needs all of its rules, and not just one. */
+function fixOfClusterDefault(context: Context, resolution: Resolution): { hint: string; command: string } | undefined {
+  const { base } = preparedPoliciesOf(context)
+  const [namespace] = deniedConnectionsOf(resolution).flatMap(({ source, target }) =>
+    directions.toReversed().flatMap((direction) => {
+      const subject = classOf(base, direction === 'egress' ? source : target)
+      const policies = policiesSelecting(base, direction, subject).policies.map((policy) => policy.source.object)
+      return isOnlyClusterDefault(context.cluster, policies) ? (subject.namespace ?? []) : []
+    }),
+  )
+  if (namespace === undefined) return undefined
+  return {
+    hint: `${describeClosedByDefault(namespace)}. In the repository of the cluster's policies, give it lines for the calls that it declares, and add others with policy allow:`,
+    command: printClosingCommand(namespace),
+  }
 }
 
 function fixOf(

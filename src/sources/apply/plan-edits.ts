@@ -10,11 +10,12 @@ import { withExports } from './apply-directories'
 import { describeDeployment } from './describe-deployment'
 import { nextCommands } from './next-commands'
 
-/** Each command names its namespaces, so that another team's fault cannot stop a repair. */
+/** Each command names its namespaces, so that another team's fault cannot stop a repair. With `isWhole`, none does. */
 export function planEdits(
   edited: Edited,
   { repository, filesOf }: PolicyStore,
   given: ApplyFlags,
+  isWhole = false,
 ): Pick<ApplyPlan, 'due' | 'enforce' | 'bridge'> {
   const flags = withExports(given, repository)
   const described = [...edited.paths]
@@ -27,7 +28,7 @@ export function planEdits(
     })
   const { enforce, bridge } = nextCommands(
     described.map(({ route }) => route),
-    { flags },
+    { flags, isWhole: () => isWhole },
   )
   return { due: described.map(({ deployment }) => deployment), enforce, bridge }
 }

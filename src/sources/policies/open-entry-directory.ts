@@ -3,7 +3,7 @@
 import { badArgument } from '#base/failure'
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
 import { namespaceOf } from '#policies/files/policy-manifest'
-import { joinStores, ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
+import { joinStores, ownFilesOf, parseAccessOf, rootFileOf } from '#policies/store/decision-store'
 import { rootOf } from '#policies/store/workspace'
 import { isDirectory } from '../optional-files'
 import { deployedPiecesOf } from './deployed-pieces'
@@ -32,7 +32,10 @@ export async function openEntryDirectory(
   const store = await openPolicies(directory, options, only)
   if (only === undefined) rejectUnrenderedLines(store)
   const namespaces = namespacesIn(store, only)
-  return { store, namespaces, checked: [...new Set([...namespaces, ...namespacesOfOtherPolicies(store)])].sort() }
+  const checked = [...new Set([...namespaces, ...namespacesOfOtherPolicies(store)])].sort()
+  // The files of a cluster are read through those of a namespace, also if they have only `namespace *`.
+  const isOnlyRoot = checked.length === 0 && rootFileOf(store.filesOf('default'))?.access !== undefined
+  return { store, namespaces, checked: isOnlyRoot ? ['default'] : checked }
 }
 
 function namespacesOfOtherPolicies({ repository: { entryPoints } }: PolicyStore): readonly string[] {

@@ -2,6 +2,7 @@
 
 import { printRef } from '#base/finding'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { describeClosedByDefault, isOnlyClusterDefault, printClosingCommand } from '#objects/model/cluster-default'
 import { purposesOf } from '#objects/model/deny-marks'
 import type { Hop } from './hops'
 import type { PolicyIndex } from './policy-index'
@@ -34,7 +35,21 @@ export function evaluateDirection(
   const directionRules = selectRules(policyIndex, direction, ends)
   const rules = rulesAtPort(directionRules, at)
   const explained = policyIndex.semantics.evaluator(directionRules, rules, at)
-  return { directionRules, rules, explained: withIntendedDenial(policyIndex, rules, explained) }
+  const advised = withIntendedDenial(policyIndex, rules, withClusterDefault(policyIndex, directionRules, explained))
+  return { directionRules, rules, explained: advised }
+}
+
+/** Replaces the advice to add a rule to the policy of `namespace *`, which would open every namespace. */
+function withClusterDefault(
+  { cluster }: PolicyIndex,
+  { subject: { namespace }, policies }: DirectionRules,
+  explained: ExplainedDecision,
+): ExplainedDecision {
+  if (explained.decision !== 'denied' || namespace === undefined) return explained
+  const selecting = policies.map(({ source }) => source.object)
+  if (!isOnlyClusterDefault(cluster, selecting)) return explained
+  const advice = `${describeClosedByDefault(namespace)}; to give it lines, run: ${printClosingCommand(namespace)}`
+  return { ...explained, changes: [advice] }
 }
 
 /** Replaces the advice to override a deny policy that Portolan wrote, which would defeat a guarantee or an isolation. */

@@ -34,6 +34,8 @@ export type DenyPolicyRemoved = {
   readonly isOutdated?: boolean
   /** The changed policies that allow or pass a connection of the guarantee before its policies see it. */
   readonly outrankedBy?: readonly string[]
+  /** For the policy of `namespace *`: the namespaces that it no longer closes, or `*`. */
+  readonly reopened?: readonly string[]
 }
 
 /** An acceptance covers only the `extent`, which is this version of the change. */

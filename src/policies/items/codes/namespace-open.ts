@@ -19,6 +19,8 @@ export type NamespaceOpen = {
   readonly isSeries: boolean
   /** Set if a change adds them, so that they have no flows yet. */
   readonly isNew?: boolean
+  /** Set if `namespace *` closes them, so that they lack their rules and not a default deny. */
+  readonly isClosedByDefault?: boolean
 }
 
 export function isClusterClosed({ acceptances }: Decisions): boolean {

@@ -14,12 +14,15 @@ import { chooseDenyKind, type DenyKind, denyKinds } from '#policies/deny/deny-ki
 import { type DenyRule, guaranteePriority } from '#policies/deny/deny-rule'
 import { renderDenySpecs } from '#policies/deny/render-deny-policies'
 import { findPlatformRisk } from '#policies/deny/spare-platform'
-import { splitDocuments } from '#policies/files/parse-policies'
-import { deletedFile, directoryOf } from '#policies/files/policy-manifest'
 import { isPods, printEnd } from '#policies/patterns/pattern'
-import type { Edits } from '#policies/reconcile/edit-policy'
+import {
+  clusterWideDirectoryOf,
+  deleteListedFile,
+  ownFileOf,
+  pathOfPolicy,
+  rankAsHomeOf,
+} from '#policies/reconcile/cluster-wide-files'
 import { editPolicies } from '#policies/reconcile/edit-workspace'
-import { unlist } from '#policies/reconcile/list-in-kustomization'
 import type { StatedPattern } from '#policies/store/pattern-decisions'
 import type { Workspace } from '#policies/store/workspace'
 
@@ -67,21 +70,21 @@ export function writeDenyPolicies(assessment: ClusterAssessment, guarantee: Stat
   return editPolicies(assessment.workspace, [chooseHome(assessment, guarantee)], (folder, edits) => {
     const view = viewOf(assessment, folder.namespace)
     const old = filesOfGuarantee(view, text)
-    const directory = directoryFor(view, old)
+    const directory = clusterWideDirectoryOf(view, old[0])
     const printed = printDenyFiles(guarantee, kind, draft.rules).map(([name, own]) => [directory + name, own] as const)
     for (const [path, own] of printed) {
       if (view.files.has(path) && !old.includes(path))
         throw cannotEnforce(text, `${view.root}${path} has something else; delete or rename that file`)
       if (view.files.get(path) !== own) edits.set(path, [own])
     }
-    for (const path of old) if (!printed.some(([kept]) => kept === path)) deleteFile(view, path, edits)
+    for (const path of old) if (!printed.some(([kept]) => kept === path)) deleteListedFile(view, path, edits)
   })
 }
 
 export function deleteDenyPolicies(assessment: ClusterAssessment, pattern: string): Workspace {
   return editPolicies(assessment.workspace, namespacesWithFiles(assessment, pattern).slice(0, 1), (folder, edits) => {
     const view = viewOf(assessment, folder.namespace)
-    for (const path of filesOfGuarantee(view, pattern)) deleteFile(view, path, edits)
+    for (const path of filesOfGuarantee(view, pattern)) deleteListedFile(view, path, edits)
   })
 }
 
@@ -100,10 +103,9 @@ function namespacesWithFiles(assessment: ClusterAssessment, pattern: string): re
   const views = [...assessment.workspace.keys()]
     .map((namespace) => viewOf(assessment, namespace))
     .filter(({ parsed }) => denyPoliciesOf(parsed.cluster).has(pattern))
-  const pathsIn = (view: Assessed): readonly string[] => originsOf(view, pattern).map(({ file }) => file)
   const rankOf = (view: Assessed): number => {
-    if (!pathsIn(view).every((path) => view.files.has(path))) return 2
-    return pathsIn(view).every((path) => directoryOf(path) === view.parsed.home.directory) ? 0 : 1
+    const paths = namesOfPolicies(view, pattern).map((name) => pathOfPolicy(view, name))
+    return rankAsHomeOf(view, paths)
   }
   return views.sort((a, b) => rankOf(a) - rankOf(b)).map(({ namespace }) => namespace)
 }
@@ -119,35 +121,13 @@ function chooseHome(assessment: ClusterAssessment, { text, pattern }: StatedPatt
   return home
 }
 
-/** A directory that kubectl applies as it is has the policies at its root. */
-function directoryFor({ parsed: { home, rendering } }: Assessed, [present]: readonly string[]): string {
-  if (rendering !== undefined || home.kustomization !== undefined) return home.directory
-  return directoryOf(present ?? '')
-}
-
-function originsOf({ parsed }: Assessed, pattern: string): readonly { readonly name: string; readonly file: string }[] {
-  return (denyPoliciesOf(parsed.cluster).get(pattern) ?? []).map(({ meta }) => {
-    const name = printRef(refOf(meta))
-    return { name, file: parsed.manifests.get(name)?.origin.file ?? '' }
-  })
+function namesOfPolicies({ parsed }: Assessed, pattern: string): readonly string[] {
+  return (denyPoliciesOf(parsed.cluster).get(pattern) ?? []).map(({ meta }) => printRef(refOf(meta)))
 }
 
 /** Throws unless each policy has a file of its own that may be edited. */
 function filesOfGuarantee(view: Assessed, pattern: string): readonly string[] {
-  return originsOf(view, pattern).map(({ name, file }) => {
-    const text = view.files.get(file)
-    const isAlone = text !== undefined && splitDocuments(text).filter((one) => /^[^#\s-]/m.test(one)).length === 1
-    const lock = view.parsed.locks.get(name) ?? (isAlone ? undefined : 'it does not have a file of its own')
-    if (lock !== undefined)
-      throw badRequest(`no file was changed, because ${name} in ${view.root}${file} cannot be edited: ${lock}`)
-    return file
-  })
-}
-
-function deleteFile(view: Assessed, path: string, edits: Edits): void {
-  if (!unlist(view, path, edits))
-    throw badRequest(`no file was changed, because ${view.root}${path} cannot be taken out of its kustomization`)
-  edits.set(path, [deletedFile])
+  return namesOfPolicies(view, pattern).map((name) => ownFileOf(view, name))
 }
 
 /** Returns the name and the text of each file. */
