@@ -11,7 +11,8 @@ openshift: false
 
 networkPolicy:
   # Allow the broker's and the controller's traffic in a namespace with default deny.
-  enabled: false
+  # By default, an installation does so if the line "namespace *" closes the cluster's new namespaces.
+  enabled: null
 
 tokens:
   # A Secret with the keys read, ingest and admin. By default the tokens are generated once, and kept across upgrades.

@@ -164,3 +164,23 @@ readinessProbe: {{ mergeOverwrite (dict "httpGet" (dict "path" "/healthz" "port"
 {{- define "portolan.writesEvents" -}}
 {{- if and .Values.broker.readCluster .Values.controller.events }}true{{ end }}
 {{- end }}
+
+{{/* An upgrade keeps what the installation has found, because a new policy could open more than the namespace's own do. */}}
+{{- define "portolan.needsNetworkPolicy" -}}
+{{- $enabled := (.Values.networkPolicy | default dict).enabled }}
+{{- if kindIs "bool" $enabled }}
+{{- if $enabled }}true{{ end }}
+{{- else if not .Release.IsInstall }}
+{{- $name := printf "%s-broker" (include "portolan.name" .) }}
+{{- if lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace $name }}true{{ end }}
+{{- else }}
+{{- $kinds := dict "cilium.io/v2" "CiliumClusterwideNetworkPolicy" "crd.projectcalico.org/v1" "GlobalNetworkPolicy" "projectcalico.org/v3" "GlobalNetworkPolicy" }}
+{{- range $api, $kind := $kinds }}
+{{- if $.Capabilities.APIVersions.Has (printf "%s/%s" $api $kind) }}
+{{- range (lookup $api $kind "" "").items }}
+{{- if hasKey (.metadata.labels | default dict) "portolan.dev/closes-new-namespaces" }}true{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}

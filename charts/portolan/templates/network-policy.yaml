@@ -1,4 +1,4 @@
-{{- if .Values.networkPolicy.enabled }}
+{{- if include "portolan.needsNetworkPolicy" . }}
 {{- $ports := dict "broker" 8090 "controller" 9180 }}
 {{- if include "portolan.readsRelay" . }}
 {{- $ports = set $ports "hubble" (int .Values.agent.port) }}
