@@ -109,7 +109,9 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
   const ports = [{ port: 18_471 }]
 
   test('the policies of a test break no guarantee', async () => {
-    const policies = renderTestPolicies('portolan-verify-1', owned).map((policy) => inNamespace('data', policy))
+    const policies = Object.values(renderTestPolicies('portolan-verify-1', owned)).map((policy) =>
+      inNamespace('data', policy),
+    )
     expect((await apply(guarantee, ...policies)).forbiddenAccess).toEqual([])
   })
 

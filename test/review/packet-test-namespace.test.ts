@@ -18,7 +18,7 @@ test('--start all skips the namespace of a running test', async () => {
 })
 
 test.each(['portolan-verify-x7k2p', 'shop'])('the policies of a test in %s cause no item', async (namespace) => {
-  const objects = renderTestPolicies('portolan-verify-1', { run: '1', owner }).map((policy) => {
+  const objects = Object.values(renderTestPolicies('portolan-verify-1', { run: '1', owner })).map((policy) => {
     const metadata = { ...policy.metadata, namespace }
     return `---\n${JSON.stringify({ ...policy, metadata })}\n`
   })

@@ -9,6 +9,7 @@ import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { enforcementWarnings } from '#diagnosis/context/platform/enforcement'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { buildCluster } from '#objects/manifests/build-cluster'
+import { clusterDefaultsOf } from '#objects/model/cluster-default'
 import { type Gap, gapCoversNamespace } from '#objects/model/gap'
 import { findAdmittingPolicies } from '#query/verify/find-admitting-policies'
 import { findOpenNamespaces, type OpenNamespace } from '#query/verify/find-open-namespaces'
@@ -24,7 +25,7 @@ import { printFields } from '../own-pod-options'
 /** A setting of the cluster that can explain why packets got through. */
 export type LikelySetting = { readonly cause: string; readonly fix: string | null }
 
-export type InterpretedRun = Pick<TestRun, 'namespace' | 'tests' | 'leftOut'> & {
+export type InterpretedRun = Pick<TestRun, 'namespace' | 'tests' | 'newNamespaceTests' | 'leftOut'> & {
   readonly settings: readonly LikelySetting[]
   /** Null if the namespaces or their policies cannot be read. */
   readonly openNamespaces: readonly OpenNamespace[] | null
@@ -41,7 +42,7 @@ export async function interpretTestRun(
   { client, flags }: { readonly client: ClusterClient; readonly flags: ClusterOptions },
   run: TestRun,
 ): Promise<InterpretedRun> {
-  const { namespace } = run
+  const { namespace, newNamespaceTests } = run
   const targets = namespace === null ? [] : [`${namespace}/`]
   const context = await tryToRead(io, flags, 'policies', { command: 'policy eval', without: unneededKinds, targets })
   const tests = context === undefined ? run.tests : await withoutAdmittedAttempts(client, context, run)
@@ -57,6 +58,9 @@ export async function interpretTestRun(
   const isListed = context !== undefined && essential.length === 0
   const leftOut = [
     ...run.leftOut,
+    ...(context !== undefined && clusterDefaultsOf(context.cluster).size > 0 && newNamespaceTests.length === 0
+      ? ['Whether a new namespace is closed, which needs a run without -n that may delete its NetworkPolicies']
+      : []),
     ...(isListed ? [] : [`Which namespaces have no default deny, because ${describeUnread(essential)}`]),
     ...(isListed && unread.length > 0 ? [`Default denies of other kinds, because ${describeUnread(unread)}`] : []),
     ...(gotThrough && (context === undefined || ofNamespace.length > 0)
@@ -66,6 +70,7 @@ export async function interpretTestRun(
   return {
     namespace,
     tests,
+    newNamespaceTests,
     leftOut,
     settings: warnings.map(({ message, hint }) => ({ cause: message, fix: hint ?? null })),
     openNamespaces: isListed ? findOpenNamespaces(context, Date.now()) : null,

@@ -21,7 +21,12 @@ type NodeResult = {
 type Occasion = { readonly time: string; readonly context: string; readonly nodeSelector: string | null }
 
 type Verification = Occasion &
-  Omit<InterpretedRun, 'tests'> & { readonly result: NodeResult['result']; readonly nodes: readonly NodeResult[] }
+  Omit<InterpretedRun, 'tests' | 'newNamespaceTests'> & {
+    readonly result: NodeResult['result']
+    readonly nodes: readonly NodeResult[]
+    /** The attempts that only the policy of `namespace *` denies, if there were any. */
+    readonly newNamespace?: readonly NodeResult[]
+  }
 
 /** No run of the test covers these. */
 const neverCovered = [
@@ -33,15 +38,27 @@ const neverCovered = [
   'What your own policies allow',
 ]
 
-export function verificationOf({ tests, leftOut, ...run }: InterpretedRun, occasion: Occasion): Verification {
-  const nodes = [...groupBy(tests, ({ node }) => node)]
+export function verificationOf(interpreted: InterpretedRun, occasion: Occasion): Verification {
+  const { tests, newNamespaceTests, leftOut, ...run } = interpreted
+  const [nodes, newNamespace] = [resultsOfNodes(tests), resultsOfNodes(newNamespaceTests)]
+  return {
+    result: worstOf([...nodes, ...newNamespace]),
+    ...occasion,
+    nodes,
+    ...(newNamespace.length > 0 && { newNamespace }),
+    ...run,
+    leftOut: [...neverCovered, ...leftOut],
+  }
+}
+
+function resultsOfNodes(tests: readonly NodeTest[]): readonly NodeResult[] {
+  return [...groupBy(tests, ({ node }) => node)]
     .map(([node, own]) => ({
       node,
       result: worstOf(own),
       tests: own.map(({ node: _, ...test }) => test).sort(compareTests),
     }))
     .sort((a, b) => compareText(a.node, b.node))
-  return { result: worstOf(nodes), ...occasion, nodes, ...run, leftOut: [...neverCovered, ...leftOut] }
 }
 
 function worstOf(results: readonly Pick<NodeResult, 'result'>[]): NodeResult['result'] {
@@ -66,7 +83,7 @@ export function printVerification(io: Io, verification: Verification, output: st
 }
 
 function layOut(verification: Verification, listsAttempts: boolean): readonly Block[] {
-  const { result, nodes, settings, openNamespaces, namespace, time, context, nodeSelector } = verification
+  const { nodes, newNamespace = [], settings, openNamespaces, namespace, time, context, nodeSelector } = verification
   const unexplained = ['No setting that Portolan knows explains this.', suggestCheck(nodes)]
   const isAdmitted = nodes.some(({ tests }) => tests.some((test) => 'admittedBy' in test))
   const withoutAdmission = 'Run the test with -n NAMESPACE in a namespace whose policies do not admit the test pods.'
@@ -74,10 +91,11 @@ function layOut(verification: Verification, listsAttempts: boolean): readonly Bl
   return [
     headlineOf(verification),
     ...field('Open', describeNodes(nodes, 'got-through')),
-    ...(result !== 'got-through' ? [] : causes.length > 0 ? causes : field('Cause', unexplained)),
+    ...(worstOf(nodes) !== 'got-through' ? [] : causes.length > 0 ? causes : field('Cause', unexplained)),
     ...field('Not tested', describeNodes(nodes, 'not-tested')),
     ...field('Fix', isAdmitted ? [withoutAdmission] : []),
     ...field('Blocked', describeNodes(nodes, 'blocked')),
+    ...field('New', describeNewNamespace(newNamespace)),
     gap,
     ...field('Namespaces', describeNamespaces(openNamespaces)),
     ...field('Tested', [
@@ -100,7 +118,22 @@ function suggestCheck(nodes: readonly NodeResult[]): string {
   return 'Check that your network plugin enforces NetworkPolicy, that its agent runs on these nodes, and that no cluster-wide policy allows everything.'
 }
 
+function describeNewNamespace(nodes: readonly NodeResult[]): readonly string[] {
+  if (nodes.length === 0) return []
+  if (worstOf(nodes) === 'blocked')
+    return [`A new namespace is closed in both directions on ${pluralize(nodes.length, 'node')}.`]
+  const open = describeNodes(nodes, 'got-through').map((text) => `A new namespace is open on ${text}`)
+  const cause =
+    'Check that the plugin has accepted the policy of "namespace *", and that no other policy allows everything.'
+  return [
+    ...(open.length === 0 ? [] : [...open, cause]),
+    ...describeNodes(nodes, 'not-tested').map((text) => `A new namespace was not tested on ${text}`),
+  ]
+}
+
 function headlineOf({ result, nodes }: Verification): Block {
+  if (result === 'got-through' && worstOf(nodes) !== result)
+    return { kind: 'verdict', verdict: 'FAIL', tone: 'bad', text: 'A new namespace is not closed.' }
   const count = (wanted: NodeResult['result']): number => nodes.filter((node) => node.result === wanted).length
   const of = (wanted: NodeResult['result']): string => `${count(wanted)} of ${pluralize(nodes.length, 'node')}`
   const blocked = `${of('blocked')} blocked every denied connection.`

@@ -41,6 +41,19 @@ function judgeRound(round: RoundResult, direction: TestDirection): TestOutcome {
   const failedControl = [round.before, round.after].find((one) => one !== 'replied')
   if (failedControl !== undefined)
     return notTested(`the allowed control connection failed (${describe(failedControl)})`)
+  return judgeFailure(attempt)
+}
+
+/** Judges a round after the test has deleted its policy of one direction. The other end still allows the control and that attempt. */
+export function judgeWithoutPolicy(round: RoundResult, direction: TestDirection): TestOutcome {
+  if (typeof round === 'string') return notTested(round)
+  if (round[direction] === 'replied') return { result: 'got-through' }
+  if ([round.before, round.after].includes('replied'))
+    return notTested("the test's deleted policy still had its effect")
+  return judgeFailure(round.after)
+}
+
+function judgeFailure(attempt: string): TestOutcome {
   if (attempt === 'timeout') return { result: 'blocked', by: 'drop' }
   if (rejections.includes(attempt)) return { result: 'blocked', by: 'rejection' }
   return notTested(`the denied attempt failed for another reason (${describe(attempt)})`)

@@ -10,6 +10,7 @@ import { createAdmitted } from '../own-pods/pod-resources'
 import { refusalOfError } from '../own-pods/refusal'
 import { hasPermission, type Permission, requirePermissions } from '../own-pods/require-permissions'
 import { explainNamespaceRefusal, explainTestRefusal } from './explain-refusal'
+import { hasClusterDefault } from './test-new-namespace'
 import { lifetimeAnnotation, renderOwnerJob, renderTestNamespace, testLimits } from './test-objects'
 
 export type VerifyRequest = {
@@ -26,6 +27,8 @@ export type VerifyPlan = VerifyRequest & {
   readonly skipped: readonly { readonly node: string; readonly reason: string }[]
   /** False if the user may not create and delete the Services. */
   readonly createsServices: boolean
+  /** Set if the cluster has the policy of `namespace *`, and the test has a new namespace in which it may delete its policies. */
+  readonly testsNewNamespace: boolean
   /** The namespaces that killed commands have left. */
   readonly expiredNamespaces: readonly string[]
 }
@@ -49,7 +52,11 @@ export async function planVerification(client: ClusterClient, request: VerifyReq
   const createsServices = await hasPermission(client, services)
   if (namespace !== undefined) await tryOwnerJob(client, { ...request, namespace })
   const expiredNamespaces = namespace === undefined ? await findExpiredNamespaces(client) : []
-  return { ...request, nodes, skipped, createsServices, expiredNamespaces }
+  const testsNewNamespace =
+    namespace === undefined &&
+    (await hasClusterDefault(client)) &&
+    (await hasPermission(client, { resource: 'networkpolicies.networking.k8s.io', verbs: ['delete'] }))
+  return { ...request, nodes, skipped, createsServices, testsNewNamespace, expiredNamespaces }
 }
 
 function permissionsOf(namespace: string | undefined): readonly Permission[] {

@@ -3,12 +3,14 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { recordOf, recordsIn } from '#base/json'
+import { once } from '#base/memoize'
 import type { ClusterClient } from '../cluster/client'
 import { type ApiObject, listObjects } from '../cluster/informer'
 import { isRunning, startProblemOf } from '../own-pods/own-pod'
 import { createAdmitted } from '../own-pods/pod-resources'
 import { type Refusal, refusalOfError } from '../own-pods/refusal'
 import { explainTestRefusal, type TestPlace } from './explain-refusal'
+import type { TestDirection } from './judge-rounds'
 import type { WantedPod } from './plan-batch'
 import {
   type OwnerReference,
@@ -48,6 +50,9 @@ export type Batch = {
   readonly start: (
     wanted: readonly WantedPod[],
   ) => Promise<{ readonly running: readonly TestPod[]; readonly failed: readonly FailedPod[] }>
+  /** `start` has created both policies. */
+  readonly deletePolicy: (direction: TestDirection) => Promise<void>
+  readonly createPolicy: (direction: TestDirection) => Promise<void>
   /** Also waits for the pods to end, which frees their quota. */
   readonly remove: () => Promise<void>
 }
@@ -73,6 +78,8 @@ export function openBatch(setting: BatchSetting): Batch {
   const servicePaths: string[] = []
   /** The Job, or else the pods. */
   const podPaths: string[] = []
+  const policies = `/apis/networking.k8s.io/v1/namespaces/${namespace}/networkpolicies`
+  const ownerOf = once(createOwner)
 
   async function createOwner(): Promise<OwnerReference> {
     if (setting.namespaceOwner !== undefined) return setting.namespaceOwner
@@ -83,6 +90,13 @@ export function openBatch(setting: BatchSetting): Batch {
     if (admission.kind === 'refused') throw explainTestRefusal(admission.refusal, 'Job', setting)
     podPaths.push(`${jobs}/${prefix}`)
     return { apiVersion: 'batch/v1', kind: 'Job', name: prefix, uid: String(recordOf(admission.created.metadata).uid) }
+  }
+
+  async function createPolicy(direction: TestDirection): Promise<void> {
+    const policy = renderTestPolicies(prefix, { run, owner: await ownerOf() })[direction]
+    await client.create(policies, policy).catch((error: unknown) => {
+      throw explainTestRefusal(refusalOfError(error), 'NetworkPolicies', setting)
+    })
   }
 
   /** Repeats a refusal that can pass, until `deadline`. */
@@ -158,14 +172,11 @@ export function openBatch(setting: BatchSetting): Batch {
   }
 
   return {
+    createPolicy,
+    deletePolicy: async (direction) => void (await client.remove(`${policies}/${prefix}-${direction}`)),
     async start(wanted) {
-      const owner = await createOwner()
-      for (const policy of renderTestPolicies(prefix, { run, owner }))
-        await client
-          .create(`/apis/networking.k8s.io/v1/namespaces/${namespace}/networkpolicies`, policy)
-          .catch((error: unknown) => {
-            throw explainTestRefusal(refusalOfError(error), 'NetworkPolicies', setting)
-          })
+      const owner = await ownerOf()
+      for (const direction of ['ingress', 'egress'] as const) await createPolicy(direction)
       const { created, refused } = await createPods(wanted, owner)
       const [first] = refused
       // A rule that admits some of the pods concerns only the nodes of the others.

@@ -2,6 +2,7 @@
 
 import { testLabel, testNamespacePrefix, testPorts } from '#flows/packet-test'
 import { mebibyte, type PodResources, type WantedLimits } from '../own-pods/pod-resources'
+import type { TestDirection } from './judge-rounds'
 
 export type OwnerReference = Readonly<Record<'apiVersion' | 'kind' | 'name' | 'uid', string>>
 
@@ -42,7 +43,7 @@ export function renderTestNamespace(lifetimeSeconds: number): object {
  * Each denied port is denied at only one end, because a connection that both ends deny proves only one of them.
  * Each direction has its own policy, because kube-router lets a rule of either direction of one policy allow both.
  */
-export function renderTestPolicies(prefix: string, { run, owner }: Owned): readonly object[] {
+export function renderTestPolicies(prefix: string, { run, owner }: Owned): Readonly<Record<TestDirection, object>> {
   const podSelector = { matchLabels: labelsOfRun(run) }
   const peers = [{ podSelector }]
   const portsOf = (other: number): object[] => [testPorts.control, other].map((port) => ({ protocol: 'TCP', port }))
@@ -50,12 +51,13 @@ export function renderTestPolicies(prefix: string, { run, owner }: Owned): reado
     ingress: { policyTypes: ['Ingress'], ingress: [{ from: peers, ports: portsOf(testPorts.egress) }] },
     egress: { policyTypes: ['Egress'], egress: [{ to: peers, ports: portsOf(testPorts.ingress) }] },
   }
-  return Object.entries(specs).map(([name, spec]) => ({
+  const render = (direction: TestDirection): object => ({
     apiVersion: 'networking.k8s.io/v1',
     kind: 'NetworkPolicy',
-    metadata: { name: `${prefix}-${name}`, labels: labelsOfRun(run), ownerReferences: [owner] },
-    spec: { podSelector, ...spec },
-  }))
+    metadata: { name: `${prefix}-${direction}`, labels: labelsOfRun(run), ownerReferences: [owner] },
+    spec: { podSelector, ...specs[direction] },
+  })
+  return { ingress: render('ingress'), egress: render('egress') }
 }
 
 /** AWS's agent lets a policy match a ClusterIP only if the Service's selector has the policy's labels, and the same ports. */

@@ -31,8 +31,8 @@ export type NodeTest = TestOutcome & {
 
 const directions = ['ingress', 'egress'] as const
 /** Some plugins leave a new pod open for seconds, and others first reject everything. */
-const pluginPatienceMs = 30_000
-const pauseMs = 1000
+export const pluginPatienceMs = 30_000
+export const pauseMs = 1000
 
 export function untestedNode(node: string, reason: string, path: TestPath | null = null): readonly NodeTest[] {
   return directions.map((direction) => ({
@@ -54,16 +54,9 @@ export async function testPair(client: TestPod, server: TestPod, setting: PairSe
   const rounds = addresses.map((): RoundResult[] => [])
   const judge = (): readonly NodeTest[] =>
     addresses.flatMap((address, at) =>
-      directions.map((direction) => ({
-        node: direction === 'egress' ? client.node : server.node,
-        direction,
-        path: client.node === server.node ? 'inside-node' : 'across-nodes',
-        clusterIP: clusterIPs.includes(address) ? address : null,
-        family: familyOf(address),
-        ...judgeRounds(rounds[at] ?? [], direction),
-        client: endOf(client, address),
-        server: endOf(server, address),
-      })),
+      directions.map((direction) =>
+        describeAttempt({ client, server, address, direction }, judgeRounds(rounds[at] ?? [], direction)),
+      ),
     )
   const deadline = performance.now() + pluginPatienceMs
   // The verdict needs two rounds that both began after the deadline.
@@ -77,7 +70,25 @@ export async function testPair(client: TestPod, server: TestPod, setting: PairSe
   return judge()
 }
 
-async function runRound(
+type Attempt = Readonly<Record<'client' | 'server', TestPod>> & {
+  readonly address: string
+  readonly direction: TestDirection
+}
+
+export function describeAttempt({ client, server, address, direction }: Attempt, outcome: TestOutcome): NodeTest {
+  return {
+    node: direction === 'egress' ? client.node : server.node,
+    direction,
+    path: client.node === server.node ? 'inside-node' : 'across-nodes',
+    clusterIP: server.clusterIPs.includes(address) ? address : null,
+    family: familyOf(address),
+    ...outcome,
+    client: endOf(client, address),
+    server: endOf(server, address),
+  }
+}
+
+export async function runRound(
   client: TestPod,
   { name, addresses }: Pick<TestPod, 'name' | 'addresses'>,
   setting: PairSetting,

@@ -13,6 +13,7 @@ import { explainNamespaceRefusal } from './explain-refusal'
 import { maxBatchSize, planBatch, type TestPath } from './plan-batch'
 import type { VerifyPlan } from './plan-verification'
 import { type Batch, type BatchSetting, type FailedPod, openBatch, type TestPod } from './start-batch'
+import { type TestPair, testNewNamespace } from './test-new-namespace'
 import { type OwnerReference, podLifetimeSeconds, renderTestNamespace, selectorOfRun } from './test-objects'
 import { type NodeTest, type PairSetting, testPair, untestedNode } from './test-pair'
 
@@ -20,6 +21,8 @@ export type TestRun = {
   /** Null if no node can be tested. */
   readonly namespace: string | null
   readonly tests: readonly NodeTest[]
+  /** The attempts that only the policy of `namespace *` denies. */
+  readonly newNamespaceTests: readonly NodeTest[]
   /** The pods that have run, as the API server has admitted them. */
   readonly pods: readonly ApiObject[]
   /** What this run could not cover, each with the reason. */
@@ -46,7 +49,8 @@ export async function verifyNodes<Result>(
   const { clusterFlags } = plan
   const skipped = plan.skipped.flatMap(({ node, reason }) => untestedNode(node, reason))
   await Promise.all(plan.expiredNamespaces.map((name) => client.remove(`${namespacesPath}/${name}`)))
-  if (plan.nodes.length === 0) return use({ namespace: null, tests: skipped, pods: [], leftOut: [] })
+  if (plan.nodes.length === 0)
+    return use({ namespace: null, tests: skipped, newNamespaceTests: [], pods: [], leftOut: [] })
   const { namespace, namespaceOwner } =
     plan.namespace === undefined
       ? await createNamespace(client, plan)
@@ -86,13 +90,14 @@ async function createNamespace(
 }
 
 async function testBatches(
-  { nodes, createsServices }: VerifyPlan,
+  { nodes, createsServices, testsNewNamespace }: VerifyPlan,
   setting: BatchSetting & PairSetting & VerifySetting,
   nextBatch: () => Promise<Batch>,
 ): Promise<Omit<TestRun, 'namespace'>> {
   const untested = { 'across-nodes': new Set(nodes), 'inside-node': new Set(nodes) }
   const partners = new Set<string>()
   const tests: NodeTest[] = []
+  const newNamespaceTests: NodeTest[] = []
   const pods: TestPod[] = []
 
   function giveUp({ node, role, problem }: FailedPod): void {
@@ -111,11 +116,16 @@ async function testBatches(
         ? `In namespace ${setting.namespace}. An attempt that is not blocked is repeated for 30 s.`
         : `Batch ${number}, with ${pluralize(left, 'node')} left to test.`,
     )
-    const { running, failed } = await (await nextBatch()).start(wanted)
+    const batch = await nextBatch()
+    const { running, failed } = await batch.start(wanted)
     for (const role of ['server', 'neighbor']) for (const pod of failed) if (pod.role === role) giveUp(pod)
     for (const { node, role } of running) if (role === 'server') partners.add(node)
     pods.push(...running)
-    const results = await settleAll(pairsOf(running, untested).map((pair) => testPair(...pair, setting)))
+    const pairs = pairsOf(running, untested)
+    const results = await settleAll(pairs.map((pair) => testPair(...pair, setting)))
+    // Only a pair whose nodes enforce the test's policies can show what closes it without them.
+    const enforcing = pairs.filter((_, at) => results[at]?.every(({ result }) => result === 'blocked'))
+    if (testsNewNamespace) newNamespaceTests.push(...(await testNewNamespace(enforcing, batch, setting)))
     // A partner has its results already, but no packet that got through is discarded.
     const isNew = ({ node, path, result }: NodeTest): boolean =>
       result === 'got-through' || (path !== null && untested[path].has(node))
@@ -136,14 +146,14 @@ async function testBatches(
         `Traffic through a ClusterIP to ${joinWithLimit([...new Set(same.map(({ node }) => node))])}, because the Service was refused: ${message}`,
     ),
   ]
-  return { tests, pods: pods.map(({ object }) => object), leftOut }
+  return { tests, newNamespaceTests, pods: pods.map(({ object }) => object), leftOut }
 }
 
 /** Each server calls the next, and each neighbor calls the server of its node. */
 function pairsOf(
   running: readonly TestPod[],
   untested: Readonly<Record<TestPath, ReadonlySet<string>>>,
-): readonly (readonly [client: TestPod, server: TestPod])[] {
+): readonly TestPair[] {
   const servers = running.filter(({ role }) => role === 'server')
   const hasRing = servers.length > 1 && servers.some(({ node }) => untested['across-nodes'].has(node))
   return running.flatMap((client) => {
