@@ -9,6 +9,8 @@ import type { ChoiceVerb } from '#policies/items/choices'
 import type { Item, ListedItem } from '#policies/items/item'
 import { type ChoiceText, redeciding, textsByFile } from '#policies/source/choice-text'
 import { changesOfText } from '#policies/source/type-choice'
+import type { StoredRow } from '#policies/store/access-file'
+import { answering } from '#policies/store/answers'
 import { parseAccessOf } from '#policies/store/decision-store'
 import { patternWithId } from '#policies/store/decisions'
 import { printGroupLine } from '#policies/store/decisions-text'
@@ -99,7 +101,10 @@ function linesOfText(assessment: ClusterAssessment, choice: ChoiceText): ChoiceL
       workloads.get(`${line.namespace}/${line.name}`)?.some(({ kind }) => kind === line.kind),
     )
     const added = [
-      ...[...[...replaced.values()].flat(), ...appended.map(({ row }) => row)].map(printEffective),
+      ...[
+        ...[...replaced].flatMap(([stored, rows]) => asAnswered(assessment, stored, rows)),
+        ...appended.map(({ row }) => row),
+      ].map(printEffective),
       ...further.flatMap(printSelectors),
     ]
     const deleted = [
@@ -115,6 +120,14 @@ function linesOfText(assessment: ClusterAssessment, choice: ChoiceText): ChoiceL
     added: [...new Set(changes.flatMap(({ added }) => added))].sort(),
     deleted: [...new Set(changes.flatMap(({ deleted }) => deleted))].sort(),
   }
+}
+
+/** Every write gives a wait the answer that another row with its id has. */
+function asAnswered({ decisions }: ClusterAssessment, stored: StoredRow, rows: readonly Row[]): readonly Row[] {
+  if (stored.row.verb !== 'wait') return rows
+  const answered = answering(decisions.access.lines, decisions.waits)
+  const isAnswered = stored.lines.some((line) => answered(line).verb === 'allow')
+  return rows.map((row) => (isAnswered && row.verb === 'wait' ? { ...row, verb: 'allow' } : row))
 }
 
 function printSelectors({ namespace, name, kind, selectors }: WorkloadLine): readonly string[] {
