@@ -15,7 +15,7 @@ import type { ListedItem } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
 import { ownFilesOf, parseAccessOf } from '#policies/store/decision-store'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
-import { hasStoredLines, storeOf } from '#policies/store/workspace'
+import { accessFileOf, hasStoredLines, storeOf } from '#policies/store/workspace'
 import type { Outcome } from './close-namespaces'
 import { foldUncompiled } from './fold-uncompiled'
 import { isOfNeighbor } from './is-of-neighbor'
@@ -44,7 +44,9 @@ export function withCheck(given: Workspace, setting: CheckSetting, outcome: Outc
   )
   const namespaces = claimed.length > 0 ? claimed : [...given.keys()]
   const hasRunningObjects = assessment.context.hasObjects && isRunningCluster(assessment)
-  const items = outcome.items.map((item) => withConflictOfPattern(item, conflicts))
+  const items = outcome.items.map((item) =>
+    withNamespacesOfLine(withConflictOfPattern(item, conflicts), conflicts, edited.workspace),
+  )
   const ofConflicts = conflictItems(distinctValues([...conflicts, ...ofAbsent]), namespaces, items)
   return {
     ...outcome,
@@ -70,6 +72,24 @@ function withConflictOfPattern(item: ListedItem<Situation>, conflicts: readonly 
     section: 'question',
     choices: choices.map((one) => ({ ...one, isSuggested: true })),
   }
+}
+
+/** An apply refuses the namespaces of a line that another end denies, so the item of that line fails them too. */
+function withNamespacesOfLine(
+  item: ListedItem<Situation>,
+  conflicts: readonly LineConflict[],
+  workspace: Workspace,
+): ListedItem<Situation> {
+  const { situation, namespaces = [] } = item
+  if (situation.kind !== 'pattern-denied') return item
+  const places = situation.places.filter((place) =>
+    conflicts.some((one) => one.kind === 'end-denies' && one.line === place),
+  )
+  const hasLine = (name: string): boolean => {
+    const file = accessFileOf(workspace, name)
+    return file !== undefined && parseAccessOf(file).rows.some(({ place }) => places.includes(place))
+  }
+  return places.length === 0 ? item : { ...item, namespaces: [...namespaces, ...[...workspace.keys()].filter(hasLine)] }
 }
 
 function claimedIn(workspace: Workspace, { namespace }: CheckSetting): readonly string[] {
