@@ -34,8 +34,9 @@ export async function openEntryDirectory(
   const namespaces = namespacesIn(store, only)
   const checked = [...new Set([...namespaces, ...namespacesOfOtherPolicies(store)])].sort()
   // The files of a cluster are read through those of a namespace, also if they have only `namespace *`.
-  const isOnlyRoot = checked.length === 0 && rootFileOf(store.filesOf('default'))?.access !== undefined
-  return { store, namespaces, checked: isOnlyRoot ? ['default'] : checked }
+  const standIn = only ?? 'default'
+  const isOnlyRoot = checked.length === 0 && rootFileOf(store.filesOf(standIn))?.access !== undefined
+  return { store, namespaces, checked: isOnlyRoot ? [standIn] : checked }
 }
 
 function namespacesOfOtherPolicies({ repository: { entryPoints } }: PolicyStore): readonly string[] {
