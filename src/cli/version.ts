@@ -1,2 +1,2 @@
 /** Portolan's version. A test compares it with package.json. */
-export const version = '0.14.0'
+export const version = '0.15.0'

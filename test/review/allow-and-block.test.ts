@@ -166,7 +166,7 @@ test('the first write into format 2 says that CI needs this release', async () =
   const older = 'allow 0123abcd shop/app=api -> shop/app=db on 5432 | by=id client=Deployment/api server=Deployment/db'
   shop.write(ofShop, `format 2\nnamespace shop\n${older}\n`)
   expect((await shop.review()).err).toBe('')
-  expect((await shop.review('--allow', 'shop/mail -> shop/db:5432')).err).toMatch(/format 3.*CI to 0\.14\.0/)
+  expect((await shop.review('--allow', 'shop/mail -> shop/db:5432')).err).toMatch(/format 3.*CI to 0\.15\.0/)
   expect((await shop.compile('--check')).code).toBe(0)
 })
 

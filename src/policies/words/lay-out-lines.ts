@@ -318,7 +318,7 @@ export function wordLostComments(paths: readonly string[]): string {
 
 export function wordConversion(paths: readonly string[], lacksCodeOwner: boolean): readonly string[] {
   return [
-    `${joinWithLimit(paths, 2)} now ${paths.length === 1 ? 'has' : 'have'} format 3. Upgrade Portolan in CI to 0.14.0 before you merge.`,
+    `${joinWithLimit(paths, 2)} now ${paths.length === 1 ? 'has' : 'have'} format 3. Upgrade Portolan in CI to 0.15.0 before you merge.`,
     ...(lacksCodeOwner
       ? [`CODEOWNERS names only ${decisionsFile}. Denials are now in ${accessFile}, so make that portolan-*.txt.`]
       : []),
