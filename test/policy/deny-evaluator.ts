@@ -18,8 +18,10 @@ export type DenyingRule = {
   readonly hasPort: (port: DenyPort) => boolean
 }
 
-export function isDenyKind({ kind }: Manifest): boolean {
-  return ['ClusterNetworkPolicy', 'AdminNetworkPolicy', 'CiliumClusterwideNetworkPolicy'].includes(kind)
+/** Cilium's kind also has the policy of `namespace *`, which has only allow rules. */
+export function isDenyKind({ kind, spec }: Manifest): boolean {
+  if (kind === 'CiliumClusterwideNetworkPolicy') return 'ingressDeny' in spec || 'egressDeny' in spec
+  return kind === 'ClusterNetworkPolicy' || kind === 'AdminNetworkPolicy'
 }
 
 /** A connection that one of these rules matches is denied before any NetworkPolicy is evaluated. They affect no other. */

@@ -1,6 +1,6 @@
 /** The seeds of the simulation that have found a fault, and further ones. `npm run fuzz:review` runs any number. */
 import { expect, test } from 'vitest'
-import { orderScenarioOf, scenarioOf } from '../simulation/scenario'
+import { closedClusterScenarioOf, orderScenarioOf, scenarioOf } from '../simulation/scenario'
 import { printFailure, simulate } from '../simulation/simulate'
 
 const first = Number(process.env.PORTOLAN_SEED ?? 16)
@@ -29,6 +29,14 @@ test.each([91009, 91012, 91015, 91025, 91035, 110009, 110097, 120009, 120193])(
   'every order of the same decisions gives the same policies (npm run fuzz:review -- --orders %i)',
   async (seed) => {
     const failure = await simulate(orderScenarioOf(seed))
+    expect(failure && printFailure(failure)).toBeUndefined()
+  },
+)
+
+test.each([3, 5, 9, 10, 17, 30])(
+  'the claims hold while new namespaces are closed (npm run fuzz:review -- --close-cluster %i)',
+  async (seed) => {
+    const failure = await simulate(closedClusterScenarioOf(seed))
     expect(failure && printFailure(failure)).toBeUndefined()
   },
 )

@@ -1,5 +1,5 @@
 /**
- * Evaluates NetworkPolicy, and the forms of Cilium's, GKE's and EKS's policies that the review writes.
+ * Evaluates NetworkPolicy, and the forms of Calico's, Cilium's, GKE's and EKS's policies that Portolan writes.
  * It imports nothing from the product, and throws on a field that it does not know.
  */
 import { denyingRulesOf, isDenyKind } from '../policy/deny-evaluator'
@@ -38,11 +38,12 @@ export function evaluatorOf(platform: Platform, all: readonly Policy[]): Allows 
   const enforced = policies.filter(({ spec }) => platform !== 'aks' || !/"cidr":"[^"]*:/.test(JSON.stringify(spec)))
   const [leaves, enters] = (['egress', 'ingress'] as const).map((direction) =>
     directionOf(
-      enforced.map((policy) =>
-        policy.kind === 'CiliumNetworkPolicy'
+      enforced.map((policy) => {
+        if (policy.kind === 'GlobalNetworkPolicy') return calicoFilter(policy.spec, direction)
+        return policy.kind.startsWith('Cilium')
           ? ciliumFilter(policy, direction)
-          : kubernetesFilter(policy, direction, platform),
-      ),
+          : kubernetesFilter(policy, direction, platform)
+      }),
     ),
   )
   return (connection) => {
@@ -143,6 +144,50 @@ function kubernetesFilter({ kind, metadata, spec }, direction: Direction, platfo
   }
 }
 
+/** Without an order, a tier and a deny rule, the policy adds to the NetworkPolicies of a pod. */
+function calicoFilter(
+  { namespaceSelector, types, ingress = [], egress = [], ...unknown },
+  direction: Direction,
+): Filter {
+  rejectUnknown(unknown)
+  const isolates = types.includes(direction === 'ingress' ? 'Ingress' : 'Egress')
+  if (ingress.length > 0) rejectUnknown({ ingress })
+  return {
+    hasSubject: calicoPods({ namespaceSelector }),
+    isolates,
+    rules: isolates && direction === 'egress' ? egress.map(calicoRule) : [],
+  }
+}
+
+function calicoRule({ action, protocol, destination: { ports, nets, ...pods }, ...unknown }): Rule {
+  rejectUnknown(action === 'Allow' ? unknown : { action })
+  return {
+    ports: ports.map((port) => ({ port, protocol })),
+    hasPeer: nets ? (end) => nets.some((cidr) => isInside(end.address, cidr)) : calicoPods(pods),
+  }
+}
+
+function calicoPods({ namespaceSelector, selector = '', ...unknown }): (end: End) => boolean {
+  rejectUnknown(unknown)
+  const [ofNamespace, ofPod] = [namespaceSelector, selector].map(parseCalicoSelector)
+  return ({ kind, namespace, namespaceLabels, labels }) =>
+    kind === 'pod' &&
+    selects(ofNamespace, { ...namespaceLabels, 'projectcalico.org/name': namespace }) &&
+    selects(ofPod, labels)
+}
+
+function parseCalicoSelector(text: string): object {
+  const expressionOf = (term: string): object => {
+    const [, present] = /^has\((\S+)\)$/.exec(term) ?? []
+    if (present) return { key: present, operator: 'Exists' }
+    const [, key, operator, values] = /^(\S+) (==|in|not in) (.+)$/.exec(term) ?? []
+    if (key === undefined) rejectUnknown({ term })
+    const quoted = [...values.matchAll(/'([^']*)'/g)].map(([, value]) => value)
+    return { key, operator: operator === 'not in' ? 'NotIn' : 'In', values: quoted }
+  }
+  return { matchExpressions: text.split(' && ').filter(Boolean).map(expressionOf) }
+}
+
 const namespaceKey = 'io.kubernetes.pod.namespace'
 const namespacePrefix = 'io.cilium.k8s.namespace.labels.'
 const entities: Record<string, readonly End['kind'][]> = {
@@ -182,11 +227,11 @@ function ciliumRule({ toPorts = [], ...fields }, namespace: string): Rule {
   return { ports, hasPeer: (end) => hasOnlyPorts || peers.some((has) => has(end)) }
 }
 
-/** A selector is limited to the policy's namespace, unless it has a requirement for namespaces. */
+/** A selector is limited to the policy's namespace, unless that has none or the selector has a requirement for namespaces. */
 function ciliumSelector(prefixed: object, namespace: string): (end: End) => boolean {
   const text = JSON.stringify(prefixed).replaceAll(/"(?:k8s|any):/g, '"')
   const selector = JSON.parse(text)
-  const namesNamespace = text.includes(namespaceKey) || text.includes(namespacePrefix)
+  const namesNamespace = !namespace || text.includes(namespaceKey) || text.includes(namespacePrefix)
   return (end) =>
     end.kind === 'pod' && (namesNamespace || end.namespace === namespace) && selects(selector, identityOf(end))
 }

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { orderScenarioOf, scenarioOf } from './scenario'
+import { closedClusterScenarioOf, orderScenarioOf, scenarioOf } from './scenario'
 import { type Failure, printFailure, shrink, simulate } from './simulate'
 
 // No command may reach the developer's own cluster or broker.
@@ -16,12 +16,14 @@ const { values, positionals } = parseArgs({
     examples: { type: 'string', default: '1' },
     'every-choice': { type: 'boolean' },
     orders: { type: 'boolean' },
+    'close-cluster': { type: 'boolean' },
   },
 })
 const seeds = (positionals.length > 0 ? positionals : ['1-2000']).flatMap(parseSeeds)
 const byKind = new Map<string, { seed: number; failure: Failure }[]>()
+const draw = values['close-cluster'] ? closedClusterScenarioOf : scenarioOf
 for (const seed of seeds) {
-  const scenario = values.orders ? orderScenarioOf(seed) : scenarioOf(seed)
+  const scenario = values.orders ? orderScenarioOf(seed) : draw(seed)
   const steps = scenario.steps.map((step) =>
     values['every-choice'] && step.kind === 'try-offers' ? { ...step, kind: 'try-choices' as const } : step,
   )

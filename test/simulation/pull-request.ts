@@ -2,7 +2,8 @@
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import type { Random } from '../random/random'
 import { deniedConnections, forbiddenBy, isGivenUp, recordedConnections } from './check-claims'
-import type { Allows } from './evaluator'
+import { checkNewNamespace } from './close-cluster'
+import type { Allows, Policy } from './evaluator'
 import { byAnyRoute } from './mesh'
 import type { Change } from './scenario'
 import { defaultDenyOf, refute, type Session, Violation } from './session'
@@ -11,7 +12,7 @@ import { manifestsOf, namespaceOf, printObjects } from './world-objects'
 
 /** A change of the policies is then merged, whatever its review says. */
 export async function openPullRequest(session: Session, change: Change, random: Random): Promise<void> {
-  if (session.policies().length === 0) return
+  if (namespacedPolicies(session).length === 0) return
   for (const directory of ['base', 'head']) {
     rmSync(session.path(directory), { recursive: true, force: true })
     cpSync(session.path('policies'), session.path(directory), { recursive: true })
@@ -48,11 +49,16 @@ export async function openPullRequest(session: Session, change: Change, random: 
   await session.refresh()
 }
 
+function namespacedPolicies(session: Session): Policy[] {
+  return session.policies().filter(({ metadata }) => metadata.namespace !== undefined)
+}
+
 function checkPassed(session: Session, before: Allows, after: Allows): void {
   const isOpened: Allows = (connection) => after(connection) && !before(connection)
   const isCut: Allows = (connection) => before(connection) && !after(connection) && !isGivenUp(session, connection)
   refute('base-passes-cut', 'READY', recordedConnections(session).find(isCut))
   refute('base-passes-denied', 'READY', deniedConnections(session).find(isOpened))
+  checkNewNamespace(session, after, 'a change that passes')
   for (const guarantee of session.review.summary.patterns.guarantees)
     refute(
       'base-passes-violation',
@@ -66,7 +72,7 @@ function checkPassed(session: Session, before: Allows, after: Allows): void {
 /** Edits the directory `head`, and returns the verdicts after its merge. */
 function makeChange(session: Session, change: Change, random: Random): Allows {
   const { world, day } = session
-  const { namespace } = random.pickFrom(session.policies()).metadata
+  const { namespace } = random.pickFrom(namespacedPolicies(session)).metadata
   const writeManifests = (changed: World, render: (version: World) => object[]): void => {
     session.write('base/manifests.yaml', printObjects(render(world)))
     session.write('head/manifests.yaml', printObjects(render(changed)))

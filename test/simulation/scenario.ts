@@ -19,6 +19,7 @@ import {
 export type Step = { readonly pick: number } & (
   | { readonly kind: 'choose' | 'allow-usual' | 'answer' | 'remove' | 'retype' | 'apply' | 'compare' | 'finish' }
   | { readonly kind: 'try-offers' | 'try-choices' | 'group' | 'ungroup' | 'forget' | 'rename' | 'reorder' }
+  | { readonly kind: 'close-cluster' | 'add-namespace' | 'open-cluster' }
   | { readonly kind: 'wait' | 'choose-late'; readonly days: number }
   | { readonly kind: 'state'; readonly pattern: string }
   | { readonly kind: 'guarantee'; readonly pattern: string; readonly exception?: string; readonly isTyped: boolean }
@@ -101,6 +102,24 @@ export function orderScenarioOf(seed: number): Scenario {
     .filter(({ kind }) => ['group', 'state', 'guarantee', 'choose'].includes(kind))
     .slice(0, seed % 3)
   return { ...scenario, steps: [...first, { kind: 'reorder', pick: seed }] }
+}
+
+/** The same cluster and steps. The user also writes `namespace *`, at the latest after the first READY. A namespace may then appear, and the user may delete the line. */
+export function closedClusterScenarioOf(seed: number): Scenario {
+  const scenario = scenarioOf(seed)
+  const random = randomOf(seed + 2_000_003)
+  const afterFinish = scenario.steps.findIndex(({ kind }) => kind === 'finish') + 1
+  const at = random.pick([afterFinish, afterFinish, random.below(afterFinish)])
+  const kinds = [
+    ...(at === afterFinish && random.chance(0.7) ? (['apply'] as const) : []),
+    'close-cluster' as const,
+    ...(at === afterFinish && random.chance(0.7) ? (['apply', 'add-namespace'] as const) : []),
+  ]
+  const added = kinds.map((kind): Step => ({ kind, pick: random.below(1_000_000) }))
+  const steps = scenario.steps.toSpliced(at, 0, ...added)
+  if (random.chance(0.4)) return { ...scenario, steps }
+  const end = random.pick([steps.length, random.between(at + added.length, steps.length)])
+  return { ...scenario, steps: steps.toSpliced(end, 0, { kind: 'open-cluster', pick: seed }) }
 }
 
 function times<Value>(count: number, make: (at: number) => Value): Value[] {

@@ -48,6 +48,8 @@ export class Session {
   since: string | undefined
   /** Set once the user has upgraded the network plugin in order to enforce a guarantee. */
   hasDenyRules = false
+  /** Set once the files have the line `namespace *`. */
+  closesNewNamespaces = false
 
   private readonly parsed = new Map<string, Policy[]>()
 

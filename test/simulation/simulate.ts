@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { checkClaims } from './check-claims'
+import { checkNewNamespace } from './close-cluster'
 import { isOfMesh } from './mesh'
 import type { Scenario } from './scenario'
 import { Session, Violation } from './session'
@@ -30,6 +31,7 @@ export async function simulate(scenario: Scenario, keptDirectory?: string): Prom
       taken++
       await takeStep(session, step)
       checkClaims(session)
+      checkNewNamespace(session, session.access(), 'the files')
     }
     return undefined
   } catch (error) {

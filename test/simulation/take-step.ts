@@ -7,6 +7,7 @@ import { checkReport, forbiddenBy, recordedConnections } from './check-claims'
 import { compareReviews, compareVerdicts } from './check-commands'
 import { forgetFlows, renameWorkloads } from './check-lasting'
 import { checkOrders } from './check-orders'
+import { addNamespace, closeCluster, openCluster } from './close-cluster'
 import { enforceGuarantee } from './enforce-guarantee'
 import { finishReview } from './finish-review'
 import { forEachMember, groupsOf, hasMember } from './groups'
@@ -49,6 +50,12 @@ export async function takeStep(session: Session, step: Step): Promise<void> {
       return stateGuarantee(session, step)
     case 'enforce':
       return enforceGuarantee(session, step)
+    case 'close-cluster':
+      return closeCluster(session)
+    case 'open-cluster':
+      return openCluster(session)
+    case 'add-namespace':
+      return addNamespace(session, random)
     case 'remove':
       return removePattern(session, random)
     case 'retype':
