@@ -26,6 +26,8 @@ import type { LinesLayout } from '#policies/words/lay-out-lines'
 import { layOutLines } from '#policies/words/lay-out-lines'
 import { layOutMergeProblems } from '#policies/words/lay-out-merge'
 import { writeTerminal } from '#policies/words/write-terminal'
+import { applyCommand, trialCommand } from '#sources/apply/apply-command'
+import { withExports } from '#sources/apply/apply-directories'
 import { planEdits } from '#sources/apply/plan-edits'
 import { isFile } from '#sources/optional-files'
 import { listChangedFiles } from '#sources/policies/changed-files'
@@ -159,6 +161,10 @@ async function runOnCluster(
     deletedPaths: isCheck ? [] : [...new Set(files.flatMap(({ path, after }) => (after === null ? path : [])))],
     commandOf,
     compileCommand,
+    trialCommands: {
+      apply: (names: readonly string[]) => applyCommand(directory, names, withExports(flags, store.repository)),
+      trial: (names: readonly string[]) => trialCommand(names, flags),
+    },
     deployment: isCheck || isDataFormat(flags.output) ? undefined : planEdits(edited, store, flags, isOfCluster),
     wasClosed: action.kind === 'close' && action.namespaces.some((name) => isClosedByDefault(given, name)),
     lacksCodeOwner: warnings.some(({ kind }) => kind === 'converted') && guardsOnlyDecisions(store.repository.root),

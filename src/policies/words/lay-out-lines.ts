@@ -26,6 +26,7 @@ import {
   layOutLaterRemovals,
   layOutStayingLine,
   layOutTrialStep,
+  type TrialCommands,
   wordRemoval,
   wordUncheckedSelector,
 } from './lifecycle-words'
@@ -73,7 +74,10 @@ const warningLabels: Partial<Record<LineWarning['kind'], string>> = {
   'selector-unmatched': 'Unchecked',
 }
 
-export function layOutLines(report: LinesReport, layout: LinesLayout): readonly Block[] {
+export function layOutLines(
+  report: LinesReport,
+  layout: LinesLayout & { readonly trialCommands: TrialCommands },
+): readonly Block[] {
   const isCheck = layout.action.kind === 'check'
   const lines = [...report.removedLines.map((line) => `- ${line}`), ...report.addedLines.map((line) => `+ ${line}`)]
   const codeBlocks: readonly Block[] =

@@ -102,8 +102,11 @@ export function layOutRemovalsAfterRollout(
   return commandList('Later', intro, commands)
 }
 
+/** Each names the cluster that the user has named. */
+export type TrialCommands = Readonly<Record<'apply' | 'trial', (namespaces: readonly string[]) => string>>
+
 type TrialStepLayout = {
-  readonly directory: string
+  readonly trialCommands: TrialCommands
   readonly deployment: Pick<ApplyPlan, 'due' | 'enforce'> | undefined
   readonly editedNamespaces?: readonly string[]
   readonly wasClosed?: boolean
@@ -113,7 +116,7 @@ type TrialStepLayout = {
 export function layOutTrialStep(
   { conflicts }: LinesReport,
   closed: readonly string[],
-  { directory, deployment, editedNamespaces = [], wasClosed }: TrialStepLayout,
+  { trialCommands, deployment, editedNamespaces = [], wasClosed }: TrialStepLayout,
 ): readonly Block[] {
   if (conflicts.length > 0) return []
   const enforce = deployment?.enforce ?? []
@@ -122,21 +125,13 @@ export function layOutTrialStep(
   const intro =
     'Commit the files. Any call without a line will fail. To keep such calls working while you record them, start a trial:'
   const trial = [
-    ...(others.length === 0 ? [] : [applyCommandOf(directory, others)]),
+    ...(others.length === 0 ? [] : [trialCommands.apply(others)]),
     // The trial of an apply keeps today's access, and such a namespace has none.
-    wasClosed ? `portolan policy trial${namespaceFlagsOf(closed)}` : `${applyCommandOf(directory, closed)} --trial 7d`,
+    wasClosed ? trialCommands.trial(closed) : `${trialCommands.apply(closed)} --trial 7d`,
   ]
   return [
     ...layOutUndeployed(deployment),
     ...commandList('Next', intro, trial),
     ...commandList('', 'Or enforce the policies at once:', enforce),
   ]
-}
-
-function applyCommandOf(directory: string, namespaces: readonly string[]): string {
-  return shellCommand`portolan policy apply ${directory}` + namespaceFlagsOf(namespaces)
-}
-
-function namespaceFlagsOf(namespaces: readonly string[]): string {
-  return namespaces.map((name) => shellCommand` -n ${name}`).join('')
 }

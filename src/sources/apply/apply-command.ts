@@ -37,6 +37,10 @@ export function applyCommand(directory: string, namespaces: readonly string[], f
   ].join('')
 }
 
+export function trialCommand(namespaces: readonly string[], flags: ApplyFlags): string {
+  return `portolan policy trial${option('-n', namespaces)}${clusterOptions(flags)}`
+}
+
 /** A program that runs the commands of the JSON has no terminal. */
 export function withoutQuestion(command: string): string {
   return command.startsWith('portolan policy apply ') ? `${command} --yes` : command
