@@ -1,15 +1,17 @@
 /** `policy apply` and `policy print` against a real API server. Every state that a watch sees is evaluated independently. */
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
-import { admitting, networkPolicy } from '../support/apply-model'
+import { admitting, networkPolicy, podManifest } from '../support/apply-model'
+import { plugins } from '../support/new-namespaces'
 import { allows } from '../support/plain-network-policy'
 import { type CommandResult, runInLab, writePolicies } from './apply-lab'
 import type { Json } from './control-plane'
 import { describeLab } from './describe-lab'
 import { eventually } from './eventually'
 import { checkout, type Lab } from './lab'
+import { addSchemalessKind } from './schemaless-kind'
 import {
   accessOf,
   api,
@@ -319,5 +321,62 @@ describeLab('policy apply on an API server', () => {
     await lab.apply(out)
     expect(await settle()).toEqual(applied)
     await expectApplied(files)
+  })
+
+  test.each([
+    ['calico', 'crd.projectcalico.org/v1', 'GlobalNetworkPolicy', { tier: 'default' }],
+    ['cilium', 'cilium.io/v2', 'CiliumClusterwideNetworkPolicy', {}],
+  ] as const)(
+    'under %s, "namespace *" is written once, and only --open deletes it',
+    async (plugin, version, kind, defaults) => {
+      const path = await addSchemalessKind(lab, version, kind, defaults)
+      await lab.apply(`${plugins[plugin]}---\n{apiVersion: v1, kind: Node, metadata: {name: a}}`)
+      onTestFinished(async () => void (await lab.kubectl(['delete', '-f', '-'], plugins[plugin])))
+      const run = (verb: string, ...flags: string[]) =>
+        runInLab(lab, ['policy', verb, plugin, '--context', 'lab', ...flags])
+      const write = (...flags: string[]) => run('apply', '--yes', '--wait', '0s', ...flags)
+      const versions = async () => (await lab.api('GET', path)).items.map(({ metadata }) => metadata.resourceVersion)
+
+      mkdirSync(join(lab.directory, plugin))
+      expect(await run('compile', '--close', '*')).toMatchObject({ status: 0 })
+      expect(await write()).toMatchObject({ status: 0 })
+      const written = await versions()
+      expect(written).toHaveLength(1)
+      expect(JSON.parse((await write('-o', 'json')).out)).toMatchObject({ status: 'ok', written: 0, steps: [] })
+
+      cpSync(join(lab.directory, plugin), join(lab.directory, `${plugin}-branch`), { recursive: true })
+      const closing = await runInLab(lab, `policy compile ${plugin}-branch --close new --context lab`.split(' '))
+      expect(closing.all).toContain('portolan policy trial -n new --context lab')
+
+      const access = join(lab.directory, plugin, 'portolan-access.txt')
+      writeFileSync(access, readFileSync(access, 'utf8').replace(/^namespace \*.*\n/m, ''))
+      expect(await run('compile')).toMatchObject({ status: 0 })
+      expect(await write()).toMatchObject({ status: 2, all: expect.stringContaining("--open '*'") })
+      expect(await versions()).toEqual(written)
+      expect(await write('--open', '*')).toMatchObject({ status: 0 })
+      expect(await versions()).toEqual([])
+    },
+  )
+
+  test("the manual's admission policy refuses pods until their namespace has a default deny of Portolan's", async () => {
+    const manual = readFileSync(join(checkout, 'docs/close.md'), 'utf8')
+    const [admission] = /^apiVersion: admissionregistration[^`]+/m.exec(manual) ?? ['']
+    await lab.apply(admission)
+    onTestFinished(async () => void (await lab.kubectl(['delete', '-f', '-'], admission)))
+    const admit = (namespace: string): Promise<string> =>
+      lab
+        .api('POST', `/api/v1/namespaces/${namespace}/pods?dryRun=All`, podManifest('next', {}, namespace))
+        .then(() => 'admitted', String)
+    await lab.addNamespace('kube-system')
+    await create(deny)
+    await expect.poll(() => admit('shop')).toContain('no params found')
+    expect(await admit('kube-system')).toBe('admitted')
+
+    mkdirSync(join(lab.directory, 'admitted'))
+    const closing = await runInLab(lab, 'policy compile admitted --close shop --context lab'.split(' '))
+    expect(closing.all).toContain('portolan policy apply admitted -n shop --context lab --trial 7d')
+    await lab.apply((await runInLab(lab, ['policy', 'print', 'admitted'])).out)
+    await expect.poll(() => admit('shop')).toBe('admitted')
+    expect(await admit('farm')).toContain('no params found')
   })
 })

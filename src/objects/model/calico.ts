@@ -69,6 +69,7 @@ export type CalicoRule = {
 export type CalicoPolicy = {
   readonly meta: Meta
   readonly group: string
+  /** It is undefined for the default tier. */
   readonly tier: string | undefined
   readonly order: number | undefined
   readonly selector: CalicoSelector | undefined

@@ -20,10 +20,12 @@ export function parseCalicoPolicy(root: Fields, meta: Meta, group: string): Cali
     checkUnknownFields(spec, [...commonFields, ...(meta.namespace === '' ? globalFields : []), ...stagedFields])
     const ingress = mapsAt(spec, 'ingress').map(parseCalicoRule)
     const egress = mapsAt(spec, 'egress').map(parseCalicoRule)
+    const tier = nameAt(spec, 'tier')
     const policy = {
       meta,
       group,
-      tier: nameAt(spec, 'tier'),
+      // The CRD fills in the default tier, and an applied policy must equal its file.
+      tier: tier === 'default' ? undefined : tier,
       order: orderAt(spec),
       selector: selectorAt(spec, 'selector'),
       namespaceSelector: meta.namespace === '' ? selectorAt(spec, 'namespaceSelector') : undefined,
