@@ -1,6 +1,7 @@
 /** The chart as Argo CD deploys it: rendered without a cluster, and rendered again for each sync. */
 import { loadAll } from 'js-yaml'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { clusterDefaultKinds, clusterDefaultLabel } from '#objects/model/cluster-default'
 import { expectGeneratedTable } from '../docs/generated-section'
 import { chartPath, portolan, startComponent } from './chart'
 import { readSecret } from './container'
@@ -8,11 +9,17 @@ import { describeLab } from './describe-lab'
 import { eventually } from './eventually'
 import { startKubeletApi } from './kubelet-api'
 import { type Lab, startLab } from './lab'
+import { addSchemalessKind } from './schemaless-kind'
 
 let lab: Lab
 
 const render = () =>
   lab.hub.run(['helm', 'template', 'portolan', chartPath, '-n', 'portolan', '--set=broker.readCluster=false'])
+const helm = (verb: string, name: string, ...flags: string[]) =>
+  lab.hub.run(['helm', verb, name, chartPath, '-n', 'default', '--skip-crds', ...flags])
+/** The number of NetworkPolicies that the command would write. */
+const countPolicies = async (verb: string, name: string, ...flags: string[]) =>
+  (await helm(verb, name, '--dry-run=server', ...flags)).split('\nkind: NetworkPolicy\n').length - 1
 const readTokens = () =>
   Promise.all(['read', 'ingest', 'admin'].map((key) => readSecret(lab, 'portolan', 'portolan-tokens', key)))
 
@@ -85,5 +92,31 @@ describeLab('the chart under helm template', () => {
     const manifest = await lab.hub.run(['helm', 'install', 'other', chartPath, '--dry-run=server'])
     expect(manifest).toContain('BROKER_TOKEN_ADMIN')
     expect(manifest).not.toContain('[secrets]')
+  })
+
+  test('an installation under "namespace *" gets NetworkPolicies, and an upgrade keeps what a release has', async () => {
+    const defaults = []
+    for (const [apiVersion, kind] of Object.entries(clusterDefaultKinds)) {
+      const path = await addSchemalessKind(lab, apiVersion, kind)
+      await lab.api('POST', path, { apiVersion, kind, metadata: { name: 'handwritten' } })
+      const policy = { apiVersion, kind, metadata: { name: 'renamed', labels: { [clusterDefaultLabel]: 'true' } } }
+      defaults.push({ create: () => lab.api('POST', path, policy), remove: () => lab.api('DELETE', `${path}/renamed`) })
+    }
+    await helm('install', 'portolan-before')
+    for (const { create, remove } of defaults) {
+      await create()
+      expect(await countPolicies('install', 'portolan-under')).toBe(2)
+      await remove()
+    }
+
+    await defaults[0].create()
+    expect(await countPolicies('install', 'portolan-under', '--set=networkPolicy.enabled=false')).toBe(0)
+    await helm('install', 'portolan-under')
+    const handwritten = { metadata: { name: 'portolan-before-broker' }, spec: { podSelector: {} } }
+    await lab.api('POST', '/apis/networking.k8s.io/v1/namespaces/default/networkpolicies', handwritten)
+    expect(await countPolicies('upgrade', 'portolan-before')).toBe(0)
+    await defaults[0].remove()
+    expect(await countPolicies('upgrade', 'portolan-under')).toBe(2)
+    expect(await countPolicies('upgrade', 'portolan-under', '--set=networkPolicy.enabled=false')).toBe(0)
   })
 })

@@ -172,7 +172,8 @@ readinessProbe: {{ mergeOverwrite (dict "httpGet" (dict "path" "/healthz" "port"
 {{- if $enabled }}true{{ end }}
 {{- else if not .Release.IsInstall }}
 {{- $name := printf "%s-broker" (include "portolan.name" .) }}
-{{- if lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace $name }}true{{ end }}
+{{- $present := lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace $name }}
+{{- if eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $present) .Release.Name }}true{{ end }}
 {{- else }}
 {{- $kinds := dict "cilium.io/v2" "CiliumClusterwideNetworkPolicy" "crd.projectcalico.org/v1" "GlobalNetworkPolicy" "projectcalico.org/v3" "GlobalNetworkPolicy" }}
 {{- range $api, $kind := $kinds }}
