@@ -1,7 +1,8 @@
 /** `policy verify` with real packets, under the lab's enforcer and under faults of it. */
 import { dirname } from 'node:path'
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { lifetimeAnnotation } from '#sources/verify/test-objects'
+import { closedShop } from '../support/new-namespaces'
 import { installChart, portolan } from './chart'
 import { addFullNodes, addNodes } from './cluster-rules'
 import { hubIps, type Json } from './control-plane'
@@ -11,6 +12,7 @@ import { eventually } from './eventually'
 import { type KubeletApi, startKubeletApi } from './kubelet-api'
 import { type Lab, startLab } from './lab'
 import { type PodRunner, runPods } from './run-pods'
+import { addSchemalessKind } from './schemaless-kind'
 
 /** `PORTOLAN_VERIFY_RUNS=20` repeats the test of a slow plugin. */
 const slowRuns = Number(process.env.PORTOLAN_VERIFY_RUNS ?? 1)
@@ -19,6 +21,7 @@ let lab: Lab
 let enforcer: Enforcer
 let runner: PodRunner
 let kubelets: KubeletApi
+let ciliumPolicies: string
 
 async function verify(...words: string[]) {
   const running = lab.hub.spawn([...portolan, 'policy', 'verify', ...words], { input: '' })
@@ -29,10 +32,22 @@ async function verify(...words: string[]) {
 async function results(...words: string[]) {
   const { status, stdout, output } = await verify('--yes', '-o', 'json', ...words)
   expect(stdout, output).not.toBe('')
-  const lines = JSON.parse(stdout).nodes.flatMap(({ node, tests }: Json) =>
+  return [status, linesOf(JSON.parse(stdout).nodes)]
+}
+
+function linesOf(nodes: readonly Json[]): string[] {
+  const lines = nodes.flatMap(({ node, tests }) =>
     tests.map(({ direction, result }: Json) => `${node} ${direction} ${result}`),
   )
-  return [status, [...new Set(lines)]]
+  return [...new Set(lines)]
+}
+
+/** Applies the compiled policy of `namespace *`, until the test ends. */
+async function closeNewNamespaces(): Promise<void> {
+  const cluster = await closedShop('cilium')
+  await cluster.turnOn()
+  await lab.apply(cluster.read('policies/zz-new-namespaces.ciliumclusterwidenetworkpolicy.yaml'))
+  onTestFinished(() => lab.api('DELETE', ciliumPolicies))
 }
 
 const both = (node: string, result: string): string[] => [`${node} ingress ${result}`, `${node} egress ${result}`]
@@ -59,6 +74,7 @@ async function killRun(): Promise<{ namespace: string; pods: Json[] }> {
 describeLab('policy verify', () => {
   beforeAll(async () => {
     lab = await startLab({ nodes: [{ name: 'a' }, { name: 'b', proxy: 'nftables' }] })
+    ciliumPolicies = await addSchemalessKind(lab, 'cilium.io/v2', 'CiliumClusterwideNetworkPolicy')
     enforcer = await startEnforcer(lab, { b: 'reject' })
     const image = { prefixes: [dirname(dirname(process.execPath))], nameserver: hubIps[0] }
     runner = await runPods(lab, { image, skippedNamespace: 'portolan', prepareNetwork: async () => {} })
@@ -108,9 +124,7 @@ describeLab('policy verify', () => {
     })
   })
 
-  test('names exactly the nodes and the directions that let packets through, and the likely setting', async ({
-    onTestFinished,
-  }) => {
+  test('names exactly the nodes and the directions that let packets through, and the likely setting', async () => {
     const labels = { 'k8s-app': 'cilium' }
     const containers = [{ name: 'cilium-agent', image: 'cilium/cilium:v1.19.4', args: ['--policy-audit-mode=true'] }]
     const daemonSets = '/apis/apps/v1/namespaces/portolan/daemonsets'
@@ -137,7 +151,38 @@ describeLab('policy verify', () => {
     expect(ofOne.output).toMatch(/ Likely .*Cilium runs with --policy-audit-mode=true/)
   })
 
-  test('a link that is down proves nothing', async ({ onTestFinished }) => {
+  test('under "namespace *", a new namespace is closed, and a run in an existing one says that it has not tested that', async () => {
+    await closeNewNamespaces()
+    await lab.addNamespace('team')
+    const onOneNode = ['--yes', '--nodes', 'kubernetes.io/hostname=b']
+    const [own, existing] = await Promise.all([verify(...onOneNode), verify(...onOneNode, '-n', 'team')])
+    expect([own.status, existing.status], own.output + existing.output).toEqual([0, 0])
+    expect(own.output).toContain('A new namespace is closed in both directions on 1 node.')
+    expect(existing.output).toContain('Whether a new namespace is closed, which needs a run without -n')
+  })
+
+  test('names the node that ignores the policy of "namespace *"', async () => {
+    await closeNewNamespaces()
+    await enforcer.distort((objects, node) => (node === 'a' ? { ...objects, ciliumPolicies: [] } : objects))
+    const { status, stdout, output } = await verify('--yes', '-o', 'json')
+    expect(status, output).toBe(1)
+    const { nodes, newNamespace } = JSON.parse(stdout)
+    expect(linesOf(nodes)).toEqual([...both('a', 'blocked'), ...both('b', 'blocked')])
+    expect(linesOf(newNamespace)).toEqual([...both('a', 'got-through'), ...both('b', 'blocked')])
+  })
+
+  test.each(['ingress', 'egress'])('fails if the plugin ignores only the %s of "namespace *"', async (direction) => {
+    await closeNewNamespaces()
+    await enforcer.distort((objects) => ({
+      ...objects,
+      ciliumPolicies: objects.ciliumPolicies.map(({ spec }) => ({ spec: { ...spec, [direction]: [] } })),
+    }))
+    const { status, output } = await verify('--yes', '--nodes', 'kubernetes.io/hostname=b')
+    expect([status, output]).toEqual([1, expect.stringContaining('FAIL A new namespace is not closed.')])
+    expect(output).toContain(`A new namespace is open on b: ${direction} over IPv4 and IPv6`)
+  })
+
+  test('a link that is down proves nothing', async () => {
     const blackholes = (verb: string): void => {
       for (const range of ['10.244.2.0/25', 'fd00:244:0:2::/96'])
         lab.node('a').configure([`route ${verb} blackhole ${range}`])

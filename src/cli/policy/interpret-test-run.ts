@@ -59,7 +59,9 @@ export async function interpretTestRun(
   const leftOut = [
     ...run.leftOut,
     ...(context !== undefined && clusterDefaultsOf(context.cluster).size > 0 && newNamespaceTests.length === 0
-      ? ['Whether a new namespace is closed, which needs a run without -n that may delete its NetworkPolicies']
+      ? [
+          'Whether a new namespace is closed, which needs a run without -n that may delete its NetworkPolicies, on nodes that enforce them',
+        ]
       : []),
     ...(isListed ? [] : [`Which namespaces have no default deny, because ${describeUnread(essential)}`]),
     ...(isListed && unread.length > 0 ? [`Default denies of other kinds, because ${describeUnread(unread)}`] : []),

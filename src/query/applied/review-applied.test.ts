@@ -1,7 +1,8 @@
-/** The Events of a call that only the new version of a workload makes. */
+/** The Events of a blocked call: which pods get them, and what they advise. */
 import { expect, test } from 'vitest'
 import { createContext } from '#diagnosis/context/context'
 import { parseCluster } from '#objects/manifests/parse-cluster'
+import { closedShop, plugins } from '../../../test/support/new-namespaces'
 import { at } from '../../../test/support/observed'
 import { call, payObjects, podOf, policy } from '../../../test/support/review'
 import { reviewApplied } from './review-applied'
@@ -39,4 +40,21 @@ test.each([
   const { events, blocked, blockedOnPurpose } = reviewApplied(context, [attempt], at('2026-12-20T06:01:00'))
   expect({ blocked, blockedOnPurpose }).toMatchObject({ blocked: [], blockedOnPurpose: [{ port: 5432 }] })
   expect(events[0]?.message.split(' UTC. ')[1]).toBe(`It is blocked on purpose, by ${purpose}.`)
+})
+
+test('the Event in a namespace that only "namespace *" closes names that line and the command', async () => {
+  const cluster = await closedShop('calico')
+  await cluster.turnOn()
+  const closing = cluster.read('policies/zz-new-namespaces.globalnetworkpolicy.yaml')
+  const pod = { ...podOf('web'), name: 'new', uid: 'new' }
+  const [attempt] = call('web', 'db', 5432, { decision: 'DROP', hits: 5, pod })
+  const messageBeside = (policies: string): string | undefined => {
+    const objects = `${payObjects}${podText('new', 'bbb', '05:01')}${plugins.calico}---\n${closing}---\n${policies}`
+    const context = createContext({ cluster: parseCluster(objects).value })
+    return reviewApplied(context, [attempt], at('2026-12-20T06:01:00')).events[0]?.message
+  }
+  expect(messageBeside('')).toContain(
+    'UTC. The namespace pay has no lines of its own, so the line "namespace *" closes it. "portolan policy compile --close pay" gives it lines. Its id',
+  )
+  expect(messageBeside(policy('deny', 'podSelector: {}\npolicyTypes: [Ingress, Egress]'))).toContain('UTC. Its id')
 })

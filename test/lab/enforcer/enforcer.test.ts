@@ -5,9 +5,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { runWords } from '../../support/run-words'
 import { runInLab } from '../apply-lab'
 import { describeLab } from '../describe-lab'
-import { eventually } from '../eventually'
 import { type Lab, startLab } from '../lab'
 import type { LabPod } from '../pods'
+import { addSchemalessKind } from '../schemaless-kind'
 import { connects, serve } from '../traffic'
 import { type Enforcer, startEnforcer } from './start-enforcer'
 
@@ -17,29 +17,6 @@ const ofOther = { matchLabels: { 'kubernetes.io/metadata.name': 'other' } }
 const ingress = (...rules: readonly object[]) => ({ podSelector: app('server'), ingress: rules })
 const egress = (...rules: readonly object[]) => ({ podSelector: app('near'), policyTypes: ['Egress'], egress: rules })
 const notFar = { matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['far'] }] }
-
-/** It has no schema, so the enforcer gets the fields exactly as Portolan writes them. */
-const clusterPolicyDefinition = {
-  apiVersion: 'apiextensions.k8s.io/v1',
-  kind: 'CustomResourceDefinition',
-  metadata: {
-    name: 'clusternetworkpolicies.policy.networking.k8s.io',
-    annotations: { 'api-approved.kubernetes.io': 'unapproved, a test' },
-  },
-  spec: {
-    group: 'policy.networking.k8s.io',
-    scope: 'Cluster',
-    names: { kind: 'ClusterNetworkPolicy', plural: 'clusternetworkpolicies' },
-    versions: [
-      {
-        name: 'v1alpha2',
-        served: true,
-        storage: true,
-        schema: { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } },
-      },
-    ],
-  },
-}
 
 describeLab('the enforcer of the lab', () => {
   let lab: Lab
@@ -56,8 +33,7 @@ describeLab('the enforcer of the lab', () => {
     server = await add('shop', 'server', 'a', { containers: [{ name: 'main', image: 'none', ports }] })
     clients = [await add('shop', 'near', 'a'), await add('shop', 'far', 'b'), await add('other', 'guest', 'b')]
     await serve(server, 80, 81)
-    await lab.apply([clusterPolicyDefinition])
-    await eventually('the kind', () => lab.kubectl(['get', 'clusternetworkpolicies']).then(() => true))
+    await addSchemalessKind(lab, 'policy.networking.k8s.io/v1alpha2', 'ClusterNetworkPolicy')
     enforcer = await startEnforcer(lab, { a: 'reject', b: 'reject' })
   })
   afterAll(async () => {

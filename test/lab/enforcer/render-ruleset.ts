@@ -1,11 +1,14 @@
 /**
- * Renders NetworkPolicies, and the Deny rules of ClusterNetworkPolicy's Admin tier, as one node's nftables table.
+ * Renders NetworkPolicies, Cilium's cluster-wide default deny, and the Deny rules of ClusterNetworkPolicy's Admin tier, as one node's nftables table.
  * It follows the API references, and shares no code with Portolan.
  */
 import type { Json } from '../control-plane'
+import { expandCiliumPolicy } from './expand-cilium-policy'
 
 /** As the API server returns them, with its defaults. */
-export type EnforcedObjects = Readonly<Record<'namespaces' | 'pods' | 'policies' | 'clusterPolicies', readonly Json[]>>
+export type EnforcedObjects = Readonly<
+  Record<'namespaces' | 'pods' | 'policies' | 'clusterPolicies' | 'ciliumPolicies', readonly Json[]>
+>
 
 /** `reject` answers with an ICMP error. */
 export type Denial = 'drop' | 'reject'
@@ -27,7 +30,8 @@ export function renderRuleset(
   denial: Denial,
   exemptMatches: readonly string[] = [],
 ): string {
-  const objects = { ...all, pods: all.pods.filter(hasOwnNetwork) }
+  const expanded = all.ciliumPolicies.flatMap((policy) => expandCiliumPolicy(policy, all.namespaces, selects))
+  const objects = { ...all, policies: [...all.policies, ...expanded], pods: all.pods.filter(hasOwnNetwork) }
   const localPods = objects.pods.filter(({ spec }) => spec.nodeName === node)
   const exempt = [
     'ct state established,related accept',

@@ -30,11 +30,12 @@ const paths: Readonly<Record<Kind, string>> = {
   pods: '/api/v1/pods',
   policies: '/apis/networking.k8s.io/v1/networkpolicies',
   clusterPolicies: '/apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies',
+  ciliumPolicies: '/apis/cilium.io/v2/ciliumclusterwidenetworkpolicies',
 }
 
 /**
  * A node drops what is denied, unless `denials` says otherwise. `stepThrough` resolves to the number of states.
- * It enforces ClusterNetworkPolicy if the API server has that kind by now.
+ * It enforces a cluster-wide kind if the API server has it by now.
  */
 export async function startEnforcer(
   lab: Lab,
@@ -42,14 +43,15 @@ export async function startEnforcer(
   awaits: (pod: Json) => boolean = () => false,
 ): Promise<Enforcer> {
   const { groups } = await lab.api('GET', '/apis')
-  const hasClusterKind = groups.some(({ name }: Json) => name === 'policy.networking.k8s.io')
-  const kinds = (Object.keys(paths) as Kind[]).filter((kind) => hasClusterKind || kind !== 'clusterPolicies')
+  const served = ['/api/', ...groups.map(({ name }: Json) => `/apis/${name}/`)]
+  const kinds = (Object.keys(paths) as Kind[]).filter((kind) => served.some((start) => paths[kind].startsWith(start)))
   const stopping = new AbortController()
   const objects: Record<Kind, Map<string, Json>> = {
     namespaces: new Map(),
     pods: new Map(),
     policies: new Map(),
     clusterPolicies: new Map(),
+    ciliumPolicies: new Map(),
   }
   const noticed = new Set<string>()
   const installed = new Map<string, string>()
@@ -119,7 +121,9 @@ export async function startEnforcer(
   }
 
   function failOpen(open?: string): Promise<void> {
-    return distort((all, node) => (node === open ? { ...all, policies: [], clusterPolicies: [] } : all))
+    return distort((all, node) =>
+      node === open ? { ...all, policies: [], clusterPolicies: [], ciliumPolicies: [] } : all,
+    )
   }
 
   function distort(next: Distortion | undefined): Promise<void> {
