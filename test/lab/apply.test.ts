@@ -344,9 +344,12 @@ describeLab('policy apply on an API server', () => {
       expect(written).toHaveLength(1)
       expect(JSON.parse((await write('-o', 'json')).out)).toMatchObject({ status: 'ok', written: 0, steps: [] })
 
-      cpSync(join(lab.directory, plugin), join(lab.directory, `${plugin}-branch`), { recursive: true })
-      const closing = await runInLab(lab, `policy compile ${plugin}-branch --close new --context lab`.split(' '))
-      expect(closing.all).toContain('portolan policy trial -n new --context lab')
+      const later = `after-${plugin}`
+      await lab.addNamespace(later)
+      await lab.api('POST', `/api/v1/namespaces/${later}/pods`, podManifest('web', { app: 'web' }, later))
+      cpSync(join(lab.directory, plugin), join(lab.directory, later), { recursive: true })
+      const closing = await runInLab(lab, ['policy', 'compile', later, '--close', later, '--context', 'lab'])
+      expect(closing.all).toContain(`portolan policy trial -n ${later} --context lab`)
 
       const access = join(lab.directory, plugin, 'portolan-access.txt')
       writeFileSync(access, readFileSync(access, 'utf8').replace(/^namespace \*.*\n/m, ''))

@@ -1,8 +1,9 @@
 /** `policy verify` with real packets, under the lab's enforcer and under faults of it. */
 import { dirname } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { accessPort, podsIn } from '#policies/access/access'
+import { printClusterDefault } from '#policies/print/print-cluster-default'
 import { lifetimeAnnotation } from '#sources/verify/test-objects'
-import { closedShop } from '../support/new-namespaces'
 import { installChart, portolan } from './chart'
 import { addFullNodes, addNodes } from './cluster-rules'
 import { hubIps, type Json } from './control-plane'
@@ -32,21 +33,16 @@ async function verify(...words: string[]) {
 async function results(...words: string[]) {
   const { status, stdout, output } = await verify('--yes', '-o', 'json', ...words)
   expect(stdout, output).not.toBe('')
-  return [status, linesOf(JSON.parse(stdout).nodes)]
-}
-
-function linesOf(nodes: readonly Json[]): string[] {
-  const lines = nodes.flatMap(({ node, tests }) =>
+  const lines = JSON.parse(stdout).nodes.flatMap(({ node, tests }: Json) =>
     tests.map(({ direction, result }: Json) => `${node} ${direction} ${result}`),
   )
-  return [...new Set(lines)]
+  return [status, [...new Set(lines)]]
 }
 
 /** Applies the compiled policy of `namespace *`, until the test ends. */
 async function closeNewNamespaces(): Promise<void> {
-  const cluster = await closedShop('cilium')
-  await cluster.turnOn()
-  await lab.apply(cluster.read('policies/zz-new-namespaces.ciliumclusterwidenetworkpolicy.yaml'))
+  const dns = { servers: [podsIn('kube-system')], ports: [accessPort('UDP', 53)] }
+  await lab.apply(printClusterDefault('cilium.io/v2', ['kube-system'], dns).text)
   onTestFinished(() => lab.api('DELETE', ciliumPolicies))
 }
 
@@ -161,25 +157,17 @@ describeLab('policy verify', () => {
     expect(existing.output).toContain('Whether a new namespace is closed, which needs a run without -n')
   })
 
-  test('names the node that ignores the policy of "namespace *"', async () => {
+  test('names exactly the nodes and the directions that ignore the policy of "namespace *"', async () => {
     await closeNewNamespaces()
-    await enforcer.distort((objects, node) => (node === 'a' ? { ...objects, ciliumPolicies: [] } : objects))
-    const { status, stdout, output } = await verify('--yes', '-o', 'json')
-    expect(status, output).toBe(1)
-    const { nodes, newNamespace } = JSON.parse(stdout)
-    expect(linesOf(nodes)).toEqual([...both('a', 'blocked'), ...both('b', 'blocked')])
-    expect(linesOf(newNamespace)).toEqual([...both('a', 'got-through'), ...both('b', 'blocked')])
-  })
-
-  test.each(['ingress', 'egress'])('fails if the plugin ignores only the %s of "namespace *"', async (direction) => {
-    await closeNewNamespaces()
-    await enforcer.distort((objects) => ({
+    await enforcer.distort((objects, node) => ({
       ...objects,
-      ciliumPolicies: objects.ciliumPolicies.map(({ spec }) => ({ spec: { ...spec, [direction]: [] } })),
+      ciliumPolicies: objects.ciliumPolicies.map(({ spec }) => ({
+        spec: { ...spec, [node === 'a' ? 'ingress' : 'egress']: [] },
+      })),
     }))
-    const { status, output } = await verify('--yes', '--nodes', 'kubernetes.io/hostname=b')
+    const { status, output } = await verify('--yes')
     expect([status, output]).toEqual([1, expect.stringContaining('FAIL A new namespace is not closed.')])
-    expect(output).toContain(`A new namespace is open on b: ${direction} over IPv4 and IPv6`)
+    expect(output.match(/(?<=A new namespace is open on ).*?(?= over )/g)).toEqual(['a: ingress', 'b: egress'])
   })
 
   test('a link that is down proves nothing', async () => {
