@@ -3,24 +3,10 @@ import { existsSync, readdirSync } from 'node:fs'
 import { load } from 'js-yaml'
 import { describe, expect, test } from 'vitest'
 import { deployment } from '../support/cluster-sketch'
-import { closedShop, sketchOf } from '../support/new-namespaces'
+import { access, closedCluster, closedShop, files, sketchOf, withoutLine, words } from '../support/new-namespaces'
 import { statedCluster } from '../support/stated-cluster'
 
-const access = 'policies/portolan-access.txt'
-const files = {
-  calico: 'policies/zz-new-namespaces.globalnetworkpolicy.yaml',
-  cilium: 'policies/zz-new-namespaces.ciliumclusterwidenetworkpolicy.yaml',
-}
 const exemptIn = (text: string) => [...text.matchAll(/^exempt (\S+)/gm)].map(([, name]) => name)
-const words = ({ out, err }: { out: string; err: string }) => (out + err).replace(/\s+/g, ' ')
-const withoutLine = (start: string) => (text: string) => text.replace(new RegExp(`^${start}.*\n`, 'm'), '')
-
-async function closedCluster(plugin: keyof typeof files, ...further: string[]) {
-  const cluster = await closedShop(plugin)
-  expect(await cluster.turnOn()).toMatchObject({ code: 0 })
-  await cluster.deploy(...further)
-  return cluster
-}
 
 describe.each(['calico', 'cilium'] as const)('under %s', (plugin) => {
   test('turning it on exempts the open namespaces, and changes no connection', async () => {
@@ -47,6 +33,40 @@ describe.each(['calico', 'cilium'] as const)('under %s', (plugin) => {
     expect([allowed.code, words(allowed)]).toEqual([1, expect.stringMatching(/"namespace \*".*--close new/)])
     // Only the cluster shows whether the team of that namespace has a policy for the call.
     expect(await cluster.compile('--check')).toMatchObject({ code: 3 })
+  })
+
+  test('DNS, Flux and the autoscaler still reach the API server', async () => {
+    const platform = ['flux-system/controller', 'autoscaler/controller']
+    const cluster = await closedShop(plugin)
+    cluster.grow(...platform)
+    await cluster.turnOn()
+    await cluster.deploy(...platform)
+    expect(cluster.applied()).toContain('zz-new-namespaces')
+    for (const client of [...platform, 'kube-system/pod/coredns'])
+      expect([client, await cluster.evaluateApplied(client, '192.168.7.1:6443')]).toEqual([client, 0])
+  })
+
+  test('a new operator and its webhook lose the API server, until an exempt line', async () => {
+    const cluster = await closedCluster(plugin, 'operator/hook')
+    const verdicts = async () => [
+      await cluster.evaluateApplied('operator/hook', '192.168.7.1:6443'),
+      await cluster.evaluateApplied('172.16.0.2', 'operator/hook:8080'),
+    ]
+    expect(await verdicts()).toEqual([1, 1])
+    cluster.edit(access, (text) => `${text}exempt operator\n`)
+    await cluster.compile()
+    await cluster.deploy('operator/hook')
+    expect(await verdicts()).toEqual([0, 0])
+  })
+
+  test('the review fails for the blocked calls of a namespace that a managed platform has added', async () => {
+    const cluster = await closedCluster(plugin)
+    const sketch = sketchOf(plugin, ['gmp-system/collector'], cluster.applied())
+    cluster.record({ ...sketch, calls: [['gmp-system/collector', 'legacy/db', 8080]] })
+    cluster.edit('flows.jsonl', (text) => text.replaceAll('ALLOW', 'DENY'))
+    const review = await cluster.print()
+    const blocked = /Blocked now gmp-system\/collector → legacy\/db:8080 .* by \w+ zz-new-namespaces/
+    expect([review.code, words(review)]).toEqual([1, expect.stringMatching(blocked)])
   })
 
   test('a line to an exempt namespace needs no cluster to be checked', async () => {

@@ -1,5 +1,6 @@
 /** A closed shop beside open namespaces, under a plugin that can close new namespaces too. */
 import { writeFileSync } from 'node:fs'
+import { expect } from 'vitest'
 import type { ClusterSketch } from './cluster-sketch'
 import { statedCluster } from './stated-cluster'
 
@@ -80,4 +81,19 @@ export async function closedShop(plugin: keyof typeof plugins) {
     evaluateApplied: async (client: string, server: string) =>
       (await run('policy', 'eval', client, server, ...from)).code,
   }
+}
+
+export const access = 'policies/portolan-access.txt'
+export const files = {
+  calico: 'policies/zz-new-namespaces.globalnetworkpolicy.yaml',
+  cilium: 'policies/zz-new-namespaces.ciliumclusterwidenetworkpolicy.yaml',
+}
+export const words = ({ out, err }: { out: string; err: string }) => (out + err).replace(/\s+/g, ' ')
+export const withoutLine = (start: string) => (text: string) => text.replace(new RegExp(`^${start}.*\n`, 'm'), '')
+
+export async function closedCluster(plugin: keyof typeof files, ...further: string[]) {
+  const cluster = await closedShop(plugin)
+  expect(await cluster.turnOn()).toMatchObject({ code: 0 })
+  await cluster.deploy(...further)
+  return cluster
 }

@@ -1,5 +1,6 @@
 /** Compares the applied policies with those of a directory, and decides which of them the directory may touch. */
 
+import { clusterDefaultLabel } from '#objects/model/cluster-default'
 import { enforcedPatternOf, isolationMark } from '#objects/model/deny-marks'
 import { isOfPortolan } from '#policies/access/access-of'
 import { ownerMark } from '#policies/files/policy-fate'
@@ -48,10 +49,17 @@ export type DirectoryPolicies = {
   readonly isLimited: boolean
   /** The namespaces that are left out, because no review of them has been READY. */
   readonly unfinished?: readonly string[] | undefined
+  /** Set if the cluster's access file has exempt lines, which outlast the line `namespace *`. */
+  readonly hasExemptions?: boolean
   /** Set if it is limited to the deny policies of the guarantees. */
   readonly hasOnlyDenyPolicies?: true
   /** Takes over the policies of another owner, and deletes those that Portolan wrote for none. */
   readonly adopts: boolean
+}
+
+export type ComparedDirectory = DirectoryPolicies & {
+  /** The namespaces that may lose their default deny. */
+  readonly opened: readonly string[]
 }
 
 /** Without `before` it is a creation, and without `after` a deletion. `after` is the body of the write. */
@@ -86,7 +94,7 @@ export function onlyDenyPolicies(directory: DirectoryPolicies): DirectoryPolicie
   return { ...directory, files: directory.files.filter(enforcedPatternOf), hasOnlyDenyPolicies: true }
 }
 
-export function compareWithFiles(applied: readonly PolicyObject[], directory: DirectoryPolicies): Differences {
+export function compareWithFiles(applied: readonly PolicyObject[], directory: ComparedDirectory): Differences {
   const { files } = directory
   const byKey = new Map(applied.map((policy) => [policy.key, policy]))
   const deployers = deployersOfFiles(byKey, directory)
@@ -179,7 +187,7 @@ function changeOf(
 
 type AppliedFate = 'stays' | 'deleted' | 'bridge' | 'stray' | 'prunable' | 'unmanaged'
 
-type ApplyScope = DirectoryPolicies & {
+type ApplyScope = ComparedDirectory & {
   readonly fileKeys: ReadonlySet<string>
   readonly activeDeployers: ReadonlySet<string>
   /** The ids of the owners that have applied a policy of these files. */
@@ -203,6 +211,12 @@ function isOfFormerOwner(policy: PolicyObject, { formerOwners, compiledNamespace
   if (id === undefined) return false
   const isGenerated = isOfPortolan(policy) || isOfBridge(policy) || rolloutLabel in policy.labels
   return formerOwners.has(id) || (isGenerated && policy.namespace !== '' && compiledNamespaces.has(policy.namespace))
+}
+
+/** True if the files have had this policy, although they have nothing left in its namespace. */
+function isReopened({ namespace, labels }: PolicyObject, { opened, hasExemptions = false }: ApplyScope): boolean {
+  if (namespace !== '') return opened.includes(namespace)
+  return clusterDefaultLabel in labels && (hasExemptions || opened.includes('*'))
 }
 
 /** The fate of an applied policy that the files lack. */
@@ -237,7 +251,10 @@ function fateOf(policy: PolicyObject, scope: ApplyScope): AppliedFate {
   if (trialLabel in labels || isolationMark in labels) return 'stays'
   if (!isOfPortolan(policy) && !isLeft) return isInDirectory ? 'unmanaged' : 'stays'
   const guaranteed = enforcedPatternOf(policy)?.split(' ') ?? []
-  const isConcerned = isInDirectory || guaranteed.some((end) => scope.namespaces.includes(end.split('/')[0] ?? ''))
+  const isConcerned =
+    isInDirectory ||
+    isReopened(policy, scope) ||
+    guaranteed.some((end) => scope.namespaces.includes(end.split('/')[0] ?? ''))
   if (!isConcerned && !scope.hasOnlyDenyPolicies) return 'stays'
   return scope.adopts ? 'deleted' : 'stray'
 }

@@ -8,6 +8,7 @@ import { deviationsOf, policyAgentOf } from '#diagnosis/context/platform/deviati
 import type { PolicyIndex } from '#network/policy/evaluate/prepare-policies'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
+import { clusterDefaultLabel } from '#objects/model/cluster-default'
 import { enforcedPatternOf } from '#objects/model/deny-marks'
 import { gapCoversNamespace } from '#objects/model/gap'
 import { directions } from '#policies/access/access'
@@ -27,6 +28,8 @@ export type ApplyRefusal =
   | { readonly kind: 'default-deny'; readonly namespaces: readonly string[] }
   /** The files have no policy left for these. `*` stands for the cluster-wide policies of a directory without any file. */
   | { readonly kind: 'emptied'; readonly namespaces: readonly string[] }
+  /** These would lose their policies, and so every connection, because `namespace *` does not exempt them. */
+  | { readonly kind: 'not-exempt'; readonly namespaces: readonly string[] }
   | { readonly kind: 'other-namespaces'; readonly policies: readonly string[]; readonly namespaces: readonly string[] }
   /** Applying the `first` namespaces alone closes these connections at one end before the other opens. */
   | { readonly kind: 'crossed'; readonly connections: readonly CrossedPair[]; readonly first: readonly string[] }
@@ -79,6 +82,8 @@ export function findBridgeRefusals(setting: RefusalSetting): readonly ApplyRefus
 
 function refuseOpening(setting: RefusalSetting): readonly ApplyRefusal[] {
   const { changes, lasting, opened } = setting
+  const notExempt = findNotExempt(setting)
+  if (notExempt.length > 0) return [{ kind: 'not-exempt', namespaces: notExempt }]
   const denies = (policies: readonly PolicyObject[]): readonly PolicyObject[] => {
     const candidates = policies.filter((policy) => !(trialLabel in policy.labels) && !allowsEverything(policy))
     const manifests = new Set(defaultDeniesAmong(candidates.map(({ manifest }) => manifest)))
@@ -98,6 +103,16 @@ function refuseOpening(setting: RefusalSetting): readonly ApplyRefusal[] {
   if (emptied.some((namespace) => !unnamed.includes(namespace)))
     return [{ kind: 'emptied', namespaces: [...new Set([...unnamed, ...emptied])].sort() }]
   return unnamed.length === 0 ? [] : [{ kind: 'default-deny', namespaces: unnamed }]
+}
+
+/** Returns the namespaces whose workloads would have no policy left but that of `namespace *`. */
+function findNotExempt(setting: RefusalSetting): readonly string[] {
+  const { after, lasting } = setting
+  const defaults = lasting.filter(({ namespace, labels }) => namespace === '' && clusterDefaultLabel in labels)
+  return [...new Set(findEmptied(setting))]
+    .filter((name) => !lasting.some(({ namespace }) => namespace === name))
+    .filter((name) => isolatedIn(after, defaults, name, 'egress').length > 0 && workloadsIn(after, name).length > 0)
+    .sort()
 }
 
 /** A checkout that lacks a folder looks the same as a decision to delete it. */

@@ -11,7 +11,7 @@ import { awaitedPodsOf } from './awaited-pods'
 import { isOnTrial } from './build-bridge'
 import { type AccessComparison, compareAccess, type PairChange, type PairChanges } from './compare-access'
 import { namedPairsBeyond } from './compare-names'
-import { compareWithFiles, type Differences, type DirectoryPolicies } from './compare-with-files'
+import { type ComparedDirectory, compareWithFiles, type Differences } from './compare-with-files'
 import { findCrossings, type PolicyVersions } from './find-crossings'
 import { findEndedTrials } from './find-ended-trials'
 import { type ApplyRefusal, findBridgeRefusals, findRefusals } from './find-refusals'
@@ -24,10 +24,8 @@ import {
 } from './plan-steps'
 import { clusterAfter, type PolicyObject } from './policy-object'
 
-export type RolloutRequest = DirectoryPolicies & {
+export type RolloutRequest = ComparedDirectory & {
   readonly trial: TrialAction
-  /** The namespaces that may lose their default deny. */
-  readonly opened: readonly string[]
   readonly usesBridge: boolean
 }
 

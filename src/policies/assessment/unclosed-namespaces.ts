@@ -16,11 +16,13 @@ import type { ClusterAssessment } from './assess-cluster'
 import { isRunningCluster } from './cluster-platform'
 
 /** Returns undefined unless the objects are those of a whole running cluster. Every complete list of namespaces has kube-system. */
-export function findUnclosedNamespaces(assessment: ClusterAssessment): readonly UnclosedNamespace[] | undefined {
+export function findUnclosedNamespaces(
+  assessment: ClusterAssessment,
+  // A trial allows everything beside the policy too, and the policy changes nothing at its end.
+  policyIndex: PolicyIndex = assessment.todayWithoutTrials.policyIndex,
+): readonly UnclosedNamespace[] | undefined {
   const { cluster } = assessment.context
   if (!isRunningCluster(assessment) || !cluster.namespaces.has('kube-system')) return undefined
-  // A trial allows everything beside the policy too, and the policy changes nothing at its end.
-  const { policyIndex } = assessment.todayWithoutTrials
   const { isReachedBy } = clusterDnsAccess(policyIndex)
   return namespacesOf(cluster)
     .filter((name) => !isTestNamespace(name) && cluster.namespaces.get(name)?.meta.deletionTimestamp === undefined)

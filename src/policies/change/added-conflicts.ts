@@ -4,11 +4,13 @@ import { undefinedOnError } from '#base/failure'
 import { memoize } from '#base/memoize'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { objectFactsOf } from '#policies/assessment/object-facts'
+import { findUnclosedNamespaces } from '#policies/assessment/unclosed-namespaces'
 import { checkFiles } from '#policies/check/check-files'
 import type { ObjectFacts } from '#policies/check/known-ends'
 import { rejectBrokenFiles } from '#policies/check/reject-broken-files'
 import type { LineConflict, RulesDiffer } from '#policies/check/verdict'
 import { hasDifferences } from '#policies/check/verdict'
+import { clusterDefaultOf } from '#policies/store/cluster-default'
 import { unfinishedNamespacesOf } from '#policies/store/namespace-fields'
 import { hasStoredLines, policiesInFiles } from '#policies/store/workspace'
 import type { Change } from './assess-change'
@@ -32,20 +34,25 @@ export const compareConflicts = memoize((change: Change): ComparedConflicts => {
       (name) => hasStoredLines(base.workspace, name) && !hasStoredLines(head.workspace, name),
     ),
   )
-  const namespaces = changed.filter((name) => hasStoredLines(head.workspace, name))
+  const withLines = changed.filter((name) => hasStoredLines(head.workspace, name))
+  // The line `namespace *` is checked with any namespace, and can be the only line.
+  const hasDefault = [base, head].some(({ workspace }) => clusterDefaultOf(workspace) !== undefined)
+  const namespaces =
+    withLines.length === 0 && hasDefault ? changed.filter((name) => head.workspace.has(name)).slice(0, 1) : withLines
   if (namespaces.length === 0) return { namespaces, added: [], kept: [] }
   const marked = unfinishedNamespacesOf(base.workspace)
   const unfinished = unfinishedNamespacesOf(head.workspace)
     .filter((name) => !marked.includes(name))
     .map((namespace): LineConflict => ({ kind: 'unfinished', namespace }))
   // A conversion only shows the conflicts that the earlier format had, so its claim is about the lines and their rules.
-  const converted = namespaces.filter(
+  const converted = withLines.filter(
     (name) => !hasStoredLines(base.workspace, name) && policiesInFiles(base.workspace, name).length > 0,
   )
   const conflictsOf = (claimed: readonly string[]): readonly LineConflict[] =>
     claimed.length === 0
       ? []
-      : checkFiles(head.workspace, { kind: 'directory', namespaces: claimed }, factsOf(after.lasting)).conflicts
+      : checkFiles(head.workspace, { kind: 'directory', namespaces: claimed }, factsOf(after.lasting, before.lasting))
+          .conflicts
   const others = namespaces.filter((name) => !converted.includes(name))
   const found = [...conflictsOf(others), ...conflictsOf(converted).filter(({ kind }) => kind === 'rules-differ')]
   // A change must be able to repair a base that the check refuses.
@@ -54,7 +61,11 @@ export const compareConflicts = memoize((change: Change): ComparedConflicts => {
       ? []
       : (undefinedOnError(
           () =>
-            checkFiles(base.workspace, { kind: 'directory', namespaces: others }, factsOf(before.lasting)).conflicts,
+            checkFiles(
+              base.workspace,
+              { kind: 'directory', namespaces: others },
+              factsOf(before.lasting, before.lasting),
+            ).conflicts,
         ) ?? [])
   const keys = new Set(known.map(keyOfConflict))
   const added = found.flatMap((conflict): readonly LineConflict[] => {
@@ -69,8 +80,13 @@ export const compareConflicts = memoize((change: Change): ComparedConflicts => {
 })
 
 /** A policy that only the cluster has is no part of a change, also if the change deletes its file. */
-function factsOf(assessment: ClusterAssessment): ObjectFacts {
-  return { ...objectFactsOf(assessment), withUnownedPolicies: () => undefined }
+function factsOf(assessment: ClusterAssessment, before: ClusterAssessment): ObjectFacts {
+  return {
+    ...objectFactsOf(assessment),
+    withUnownedPolicies: () => undefined,
+    // After the change, `namespace *` has closed them all.
+    findUnclosedNamespaces: () => findUnclosedNamespaces(before, before.policyIndex),
+  }
 }
 
 function addedDifferencesOf(conflict: RulesDiffer, known: readonly LineConflict[]): readonly RulesDiffer[] {

@@ -20,6 +20,7 @@ import { isDeclaredCall, withoutRemoval } from '#policies/review/judge-unrecorde
 import { hasStoredLines } from '#policies/store/workspace'
 import { allowedPartsOf, keyOfAllowed, selectsByLabels } from './allowed-parts'
 import { type Change, statesToJudge } from './assess-change'
+import { isJudgedByLines } from './changed-default'
 import { changedRules } from './changed-rules'
 import { changedWorkloads } from './changed-workloads'
 import { type AccessLostUnrecorded, hasAcceptedClosing } from './codes/access-lost-unrecorded'
@@ -138,7 +139,8 @@ function unjudgedPolicyItems(
   const changed = [...change.policies].filter(
     ([name, { meta }]) =>
       (meta.namespace === namespace || (meta.namespace === '' && reachOf(change, name).includes(namespace))) &&
-      !onlyRenames(change, meta.namespace),
+      !onlyRenames(change, meta.namespace) &&
+      !isJudgedByLines(change, name),
   )
   if (changed.length === 0) return []
   const isChanged = (policy: string): boolean => changed.some(([name]) => name === policy)

@@ -11,6 +11,8 @@ import type { PolicyRelease } from './policy-release'
 export type Home = {
   readonly directory: string
   readonly kustomization?: string | undefined
+  /** The cluster's own directory, if what deploys the folder also takes the files there. */
+  readonly clusterDirectory?: string
   /** The prefix and the suffix that Kustomize adds to each name. */
   readonly affixes?: readonly [string, string]
 }

@@ -25,6 +25,7 @@ import { isGone } from '#policies/needs/lifetime'
 import type { Need } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Standing } from '#policies/standing/standing'
+import { isClosedByDefault } from '#policies/store/cluster-default'
 import { isReviewFile } from '#policies/store/decisions'
 import type { ItemKind } from '#policies/store/item-id'
 import type { NamespaceInput, Workspace } from '#policies/store/workspace'
@@ -48,6 +49,8 @@ export type NamespaceReport = {
   readonly namespace: string
   /** Whether the files or the cluster have a default deny, or the user has made a decision. */
   readonly isStarted: boolean
+  /** Set if the files have the line `namespace *`, and do not exempt it. */
+  readonly isClosedByDefault?: true
   /** A namespace that is not started affects the status only if its present policies break something, or were not rendered. */
   readonly affectsStatus: boolean
   /** The sources whose policies the review lacks, because they fail to render. */
@@ -165,6 +168,7 @@ function reportOf(outcome: Outcome, namespace: string, setting: ReportSetting): 
           : ofFiles,
     namespace,
     isStarted: setting.isStarted,
+    ...(isClosedByDefault(outcome.assessment.workspace, namespace) && { isClosedByDefault: true }),
     affectsStatus:
       setting.isStarted ||
       unrendered.length > 0 ||

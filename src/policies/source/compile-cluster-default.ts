@@ -33,9 +33,8 @@ export function compileClusterDefault(workspace: Workspace): Workspace {
         `no file was changed, because ${folder.root}${edited.origin.file} was edited by hand\nTo keep a rule, move it into a policy of your own. To leave out a namespace, give it an exempt line. Then delete that file, and compile again.`,
       )
     const old = names.map((name) => ownFileOf(folder, name))
-    const path =
-      wanted &&
-      (old.find((one) => one.endsWith(wanted.fileName)) ?? clusterWideDirectoryOf(folder, old[0]) + wanted.fileName)
+    const directory = folder.parsed.home.clusterDirectory ?? clusterWideDirectoryOf(folder, old[0])
+    const path = wanted && (old.find((one) => one.endsWith(wanted.fileName)) ?? directory + wanted.fileName)
     for (const one of old) if (one !== path) deleteListedFile(folder, one, edits)
     if (wanted === undefined || path === undefined) return
     if (!old.includes(path) && (folder.files.get(path) ?? deletedFile) !== deletedFile)

@@ -30,6 +30,7 @@ export function causesOf(change: ChangeReview): readonly ChangeCause[] {
   take('compile', ({ facts: [fact] }) => fact.kind === 'line-uncompiled' && canBeCompiled(fact))
   take('labels', (item) => isOfLabels(item, change))
   for (const item of left.filter((one) => successorsOf(one).length > 0)) take('other', (one) => one === item)
+  for (const item of left.filter((one) => closedByDefaultOf(one).length > 0)) take('other', (one) => one === item)
   take('calls', ({ code }) => code === 'connection-denied')
   for (const item of left) take('other', (one) => one === item)
   return causes
@@ -50,7 +51,9 @@ function follows(item: ChangeItem, cause: ChangeItem): boolean {
   if (situation.kind === 'line-uncompiled') return followsUncompiled(item, situation)
   if (situation.kind === 'connection-denied')
     return item.code === 'connection-unknown' && endsOf(item.title).join() === endsOf(cause.title).join()
-  return isCut && endsOf(item.title).some((end) => successorsOf(cause).includes(end))
+  const isRepaired = (end: string): boolean =>
+    successorsOf(cause).includes(end) || closedByDefaultOf(cause).some((name) => end.startsWith(`${name}/`))
+  return isCut && endsOf(item.title).some(isRepaired)
 }
 
 function followsUncompiled({ code, title }: ChangeItem, situation: LineUncompiled): boolean {
@@ -65,6 +68,11 @@ function successorsOf({ facts: [situation] }: ChangeItem): readonly string[] {
   if (situation.kind === 'workload-removed') return situation.candidates
   if (situation.kind !== 'client-replaced') return []
   return [...situation.replacements, situation.move ?? []].flat().map(({ successor }) => successor)
+}
+
+/** `policy allow` cannot repair a call of these namespaces until they have lines. */
+function closedByDefaultOf({ facts: [situation] }: ChangeItem): readonly string[] {
+  return situation.kind === 'namespace-open' && situation.isClosedByDefault ? situation.namespaces : []
 }
 
 /** Returns the client and the server of a connection's title, without the port. */

@@ -180,15 +180,25 @@ function lineRepairsOf(
         { intro: 'This lifts the block:', commands: [commandOf('allow', title, setting) ?? []].flat() },
       ].filter(({ commands }) => hasLine && commands.length > 0)
     }
-    case 'namespace-open':
+    case 'namespace-open': {
+      const { namespaces, isClosedByDefault } = situation
+      const names = joinWithLimit(namespaces, 3)
+      const commands = [
+        compile(namespaces.map((name) => shellCommand` --close ${name}`).join('') + (setting.lineOptions ?? '')),
+      ]
+      if (!isClosedByDefault)
+        return [{ intro: `This blocks all calls of ${names} but those that its manifests declare:`, commands }]
       return [
         {
-          intro: situation.isClosedByDefault
-            ? `This gives ${joinWithLimit(situation.namespaces, 3)} its own lines, and allows the calls that its manifests declare:`
-            : `This blocks all calls of ${joinWithLimit(situation.namespaces, 3)} but those that its manifests declare:`,
-          commands: [compile(situation.namespaces.map((name) => shellCommand` --close ${name}`).join(''))],
+          intro: `"namespace *" closes ${names}. To write its own lines, which allow the calls that its manifests declare:`,
+          commands,
+        },
+        {
+          intro: `To leave ${names} open, as an operator may need, add the line "exempt ${namespaces[0]}" to the cluster's ${accessFile}, and run:`,
+          commands: [compile('')],
         },
       ]
+    }
     case 'line-uncompiled': {
       const patterns = [
         ...(change.summary.oneEnded ?? []).map(({ connection }) => connection.join(' -> ')),

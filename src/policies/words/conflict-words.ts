@@ -34,7 +34,13 @@ export function wordFilesConflict({ conflicts }: FilesConflict): CodeWords {
   const compiling = fix(`run portolan policy compile${isUncompiled ? '' : [...new Set(renamings)].join('')}`)
   const queries = conflicts.flatMap((conflict) => (conflict.kind === 'lookup-fails' ? conflict.queries : []))
   const allowing = queries.map(([client, server]) => fix(shellCommand`add --allow ${`${client} -> ${server}`}`))
-  return { facts: [...causes, ...(isUncompiled || renamings.length > 0 ? [compiling] : []), ...allowing.slice(0, 4)] }
+  const exempting = conflicts.flatMap((conflict) =>
+    conflict.kind === 'exemption-lacks'
+      ? fix(`exempt ${joinWithLimit(conflict.lacked, 5)} with portolan policy compile --close '*'`)
+      : [],
+  )
+  const repairs = [...(isUncompiled || renamings.length > 0 ? [compiling] : []), ...exempting, ...allowing.slice(0, 4)]
+  return { facts: [...causes, ...repairs] }
 }
 
 export function wordFilesUnchecked({ doubts }: FilesUnchecked): CodeWords {

@@ -239,7 +239,8 @@ export function isOnTrial({ namespace, trials }: NamespaceReport): boolean {
 function wordOpenDirections({ reports }: Review): readonly string[] {
   return (['ingress', 'egress'] as const).flatMap((direction) => {
     const open = reports.filter(
-      ({ affectsStatus, directions }) => affectsStatus && directions.length === 1 && !directions.includes(direction),
+      ({ affectsStatus, directions, isClosedByDefault }) =>
+        affectsStatus && !isClosedByDefault && directions.length === 1 && !directions.includes(direction),
     )
     const names =
       open.length > 2 ? counted(open.length, 'namespace') : open.map(({ namespace }) => namespace).join(' and ')

@@ -52,7 +52,9 @@ export function layOutSummaryFields(
   const compares = comparesFiles(review)
   const open =
     review.isCluster && compares
-      ? reports.filter((one) => !one.isStarted && one.unrendered.length === 0).map(({ namespace }) => namespace)
+      ? reports
+          .filter((one) => !one.isStarted && !one.isClosedByDefault && one.unrendered.length === 0)
+          .map(({ namespace }) => namespace)
       : []
   const wayToClose = namesFlags ? `, until you pass ${open.length === 1 ? 'its name' : 'their names'} to --start` : ''
   const wide = [...wordWideAccess(summary.wide, maxNames), ...wordBaselines(summary.baselines)]

@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
+import { directions as bothDirections } from '#policies/access/access'
 import type { NamespaceReport } from '#policies/review/report-namespace'
 import type { Review } from '#policies/review/summarize-review'
 import { isUnmatchedNote } from '#policies/review/unmatched-notes'
@@ -115,7 +116,8 @@ function wordUnviolated(guarantees: Review['summary']['patterns']['guarantees'])
   ].filter((text) => text !== false)
 }
 
-function wordClosed(reports: readonly NamespaceReport[]): string {
+function wordClosed(given: readonly NamespaceReport[]): string {
+  const reports = given.map((one) => (one.isClosedByDefault ? { ...one, directions: bothDirections } : one))
   const closed = reports.filter(({ directions }) => directions.length > 0).length
   const [first] = reports
   if (first === undefined) return 'The input has no namespace.'
@@ -128,7 +130,7 @@ function wordClosed(reports: readonly NamespaceReport[]): string {
 }
 
 function wordOpenNamespaces(reports: readonly NamespaceReport[], maxNames: number): readonly string[] {
-  const open = reports.filter(({ directions }) => directions.length < 2)
+  const open = reports.filter(({ directions, isClosedByDefault }) => directions.length < 2 && !isClosedByDefault)
   return [...groupBy(open, ({ directions }) => directions[0])].map(([closed, same]) => {
     const names = joinWithLimit(
       same.map(({ namespace }) => namespace),

@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { allConnectionsLabel, showConnections } from '#network/policy/connection-text'
+import { accessFile } from '#policies/access/access-line'
 import type { PairChange, PairChanges } from '#policies/apply/compare-access'
 import type { ApplyRefusal } from '#policies/apply/find-refusals'
 import type { OpenTrial } from '#policies/apply/list-open-trials'
@@ -245,6 +246,11 @@ export function layOutRefusal(refusal: ApplyRefusal, layout: RolloutLayout): rea
         commandWith(refusal.namespaces.map((namespace) => shellCommand`--open ${namespace}`).join(' ')),
       )
     }
+    case 'not-exempt':
+      return field('Cause', [
+        `This would not open ${joinWithLimit(refusal.namespaces)}, because "namespace *" would then deny every connection there.`,
+        `To open a namespace, add the line "exempt ${refusal.namespaces[0]}" to the cluster's ${accessFile}, compile, and apply with --open.`,
+      ])
     case 'other-namespaces':
       return withCommands(
         `${listPolicies(refusal.policies, layout)} would also close connections of ${joinWithLimit(refusal.namespaces)}, which -n does not name. Review those namespaces, and then apply the whole directory:`,

@@ -9,6 +9,7 @@ import { policyObjectsOf } from '#policies/apply/policy-object'
 import { orderForApply } from '#policies/apply/policy-order'
 import { parseReplaced } from '#policies/apply/replaced-policies'
 import { keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import { parseAccessOf } from '#policies/store/decision-store'
 import { workloadsOfStore } from '#policies/store/relate-ends'
 import { storeOf } from '#policies/store/workspace'
 import { unmarkedOwnerOf } from '../policies/cluster/first-owner'
@@ -46,6 +47,7 @@ export async function readDirectoryPolicies(opened: OpenedDirectory, adopts = fa
     namespaces: namespacesOfOpened(opened),
     isLimited: wanted.length > 0,
     unfinished: opened.unfinished,
+    hasExemptions: [...store.values()].some(({ file }) => parseAccessOf(file).clusterDefault.exemptions.length > 0),
     adopts,
   }
 }

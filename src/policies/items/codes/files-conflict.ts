@@ -1,6 +1,7 @@
 /** `files-conflict`: the check of the files finds a conflict between the lines, the decisions and the policies. */
 
 import { groupBy } from '#base/group-by'
+import { joinWithLimit } from '#base/text'
 import type { LineConflict } from '#policies/check/verdict'
 import { namespacesOfConflict } from '#policies/check/verdict'
 import { itemId } from '#policies/store/item-id'
@@ -57,6 +58,8 @@ export function conflictItems(
 
 function titleOf(conflicts: readonly LineConflict[], namespace: string): string {
   if (conflicts.every(({ kind }) => kind === 'unfinished')) return `the review of ${namespace} is unfinished`
+  const lacked = conflicts.flatMap((conflict) => (conflict.kind === 'exemption-lacks' ? conflict.lacked : []))
+  if (lacked.length > 0) return `"namespace *" would change the connections of ${joinWithLimit(lacked, 3)}`
   const isOwn = conflicts.every((conflict) => namespacesOfConflict(conflict).includes(namespace))
   return `the files of ${isOwn ? namespace : 'the directory'} contradict each other`
 }

@@ -40,7 +40,10 @@ export function findHome(repository: GroupedRepository, contents: HomeContents, 
     (piece) => takesFilesOf(repository, piece, folder, scope) || readsAsChart(repository, piece, folder),
   )
   const own = ownPiecesOf(repository).find(({ entry }) => isSamePath(entry, folder)) ?? ownPieceAt(folder)
-  return { folder, home: { directory }, pieces: deployers.length > 0 ? deployers : [own] }
+  const takesRoot =
+    deployers.length > 0 && deployers.every((piece) => takesFilesOf(repository, piece, repository.directory, scope))
+  const home = { directory, ...(takesRoot && { clusterDirectory: join(repository.directory, 'x').slice(0, -1) }) }
+  return { folder, home, pieces: deployers.length > 0 ? deployers : [own] }
 }
 
 /** Policies stay beside their default deny or their lines. A new namespace gets a folder with its name. */
