@@ -70,7 +70,7 @@ export async function openCluster(session: Session): Promise<void> {
   await session.refresh()
 }
 
-function isClusterDefault({ metadata }: Policy): boolean {
+export function isClusterDefault({ metadata }: Policy): boolean {
   return metadata.name === 'zz-new-namespaces'
 }
 

@@ -1,6 +1,7 @@
 /** The sixth invariant: no state on the way of the printed commands cuts a wanted connection, or opens a forbidden one. */
 import { parsePolicies } from '../support/plain-network-policy'
 import { isGivenUp, recordedConnections } from './check-claims'
+import { isClusterDefault } from './close-cluster'
 import { evaluatorOf, type Policy } from './evaluator'
 import { refute, type Session, Violation } from './session'
 import { objectsOf, printObjects } from './world-objects'
@@ -98,6 +99,10 @@ async function replayApply(
   const { steps, refusals } = JSON.parse(out || '{}')
   // These refusals depend on the policies, write nothing, and name the way forward.
   if (refusals?.some(({ kind }) => kind === 'crossed' || kind === 'deletion-drops-egress')) return []
+  // The user has deleted the line `namespace *`, and the apply asks for the permission to delete its policy.
+  const isOpening = !session.closesNewNamespaces && !words.includes('--open')
+  if (isOpening && refusals?.some(({ kind, namespaces }) => kind === 'default-deny' && namespaces.join() === '*'))
+    return replayApply(session, applied, [...words, '--open', '*'])
   // A doubt of the check is the status, and stops no write.
   if (code > 1 && code !== 3) throw new Violation('printed-command-fails', `${words.join(' ')}: ${err}`)
   const nameOf = ({ kind, metadata: { namespace, name } }: Policy): string =>
@@ -115,6 +120,8 @@ async function replayApply(
     const start = states.at(-1) ?? applied
     states.push(...statesOf(start, writes.toReversed()).slice(0, -1), ...statesOf(start, writes))
   }
+  const isOpened = applied.some(isClusterDefault) && states.some((state) => !state.some(isClusterDefault))
+  if (isOpened && !words.includes('--open')) throw new Violation('opened-without-permission', words.join(' '))
   return states
 }
 
