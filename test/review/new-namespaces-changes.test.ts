@@ -158,3 +158,18 @@ test('the review does not call a namespace open that the line closes', async () 
     'kube-system and legacy stay open',
   )
 })
+
+test('a migration keeps the line in the file of the cluster, where it can be turned off', async () => {
+  const { run, path, read, write } = statedCluster(sketchOf('calico'))
+  write('repo/.git/HEAD', 'ref: refs/heads/main\n')
+  write('repo/prod/kustomization.yaml', 'resources: [shop.yaml]\n')
+  write('repo/prod/shop.yaml', deployment('shop/web'))
+  write('repo/prod/portolan-access.txt', 'format 3\nnamespace shop\n')
+  await run('policy', 'compile', './repo/prod', '--close', '*', '--from', './cluster.yaml')
+  rmSync(path('repo/prod/portolan-cluster.txt'))
+  await run('policy', 'init', './repo/policies', '--manifests', './repo/prod')
+  expect(await run('policy', 'migrate', './repo')).toMatchObject({ code: 0 })
+  expect(await run('policy', 'compile', './repo/policies', '--check')).toMatchObject({ code: 0 })
+  write(`repo/${access}`, withoutLine('namespace \\*')(read(`repo/${access}`)))
+  expect(words(await run('policy', 'compile', './repo/policies'))).toMatch(/^OK .*Deleted .*zz-new-namespaces/)
+})

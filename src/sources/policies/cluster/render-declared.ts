@@ -3,7 +3,7 @@
 import { memoize } from '#base/memoize'
 import { shellCommand } from '#base/shell-command'
 import { policiesByName } from '#policies/files/deployed-state'
-import { isKubernetesPolicy, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import { isClusterWide, isKubernetesPolicy, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import type { PlainDirectory, UnreadPolicies } from '#policies/files/rendering'
 import { join, relative } from '#system/paths'
 import { isWithin, realPathOf } from '../../repository/boundary'
@@ -41,7 +41,8 @@ export function renderDeclared(
   const contents = { pieces: deployed, policies: editable.map(({ object }) => object), folderOfLines }
   const { folder, home, pieces: withHome } = findHome(repository, contents, scope)
   // A policy that loses its last rule is deleted, and so taken out of the kustomization that lists it.
-  const listing = [home.kustomization, ...editable.map(({ slot }) => slot?.kustomization)].filter(
+  const clusterWide = policies.filter(({ object }) => isClusterWide(object))
+  const listing = [home.kustomization, ...[...editable, ...clusterWide].map(({ slot }) => slot?.kustomization)].filter(
     (path) => path !== undefined && isWithin(directory, path),
   )
   const paths = [...policies.map(({ object }) => object.origin.file), ...listing]

@@ -24,7 +24,7 @@ export function moveLines(draft: MoveDraft, cluster: GroupedRepository, setting:
   const includes: string[] = []
   for (const path of earlierFilesOf(cluster)) {
     const file = { path, text: readOriginal(path), access: readOriginal(accessPathOf(path)) }
-    const { namespaces: stated, rows } = parseAccessOf(file)
+    const { namespaces: stated, rows, clusterDefault } = parseAccessOf(file)
     const [namespace, second] = stated.length > 0 ? stated : setting.namespacesIn(dirname(path))
     const isShared = setting.clusters.some((other) => other !== cluster && earlierFilesOf(other).includes(path))
     if (namespace === undefined && (isShared || rows.some(needsNamespaceLine))) {
@@ -32,8 +32,9 @@ export function moveLines(draft: MoveDraft, cluster: GroupedRepository, setting:
       copyLinesOfOneCluster(draft, file.text, join(directory, decisionsFile))
       continue
     }
-    const folder =
-      namespace === undefined || second !== undefined ? directory : join(directory, portableNameOf(namespace))
+    const isOfCluster =
+      second !== undefined || clusterDefault.line !== undefined || clusterDefault.exemptions.length > 0
+    const folder = namespace === undefined || isOfCluster ? directory : join(directory, portableNameOf(namespace))
     const target = joinedFileOf(draft, stated, directory) ?? join(folder, decisionsFile)
     for (const [from, to, text] of [
       [path, target, file.text],
