@@ -7,6 +7,9 @@ import { fileURLToPath } from 'node:url'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
+/** Names the lock file from which node_modules was installed. */
+const stampPath = join(root, 'node_modules', '.portolan-setup')
+
 /** On Windows, npm is a .cmd file. */
 const npmNeedsShell = process.platform === 'win32'
 
@@ -63,7 +66,6 @@ export function runShown(command, args, env = {}) {
 
 /** Installs the locked npm packages unless node_modules already matches the lock file. */
 export function installPackages() {
-  const stampPath = join(root, 'node_modules', '.portolan-setup')
   const stamp = packageStamp()
   if (existsSync(stampPath) && readFileSync(stampPath, 'utf8') === stamp) return
   if (!holdsLockedPackages()) {
@@ -87,7 +89,8 @@ export function buildProgram() {
   const sources = ['src', 'bin', 'package.json', 'package-lock.json', 'tsdown.config.ts', 'vite.config.ts'].map(
     (name) => join(root, name),
   )
-  if (built > Math.max(...sources.map(newestChange))) return
+  // The build bundles the packages, so it is also out of date after they were installed.
+  if (built > Math.max(...[...sources, stampPath].map(newestChange))) return
   say('building dist/main.js (about a minute) …')
   const started = new Date()
   const done = spawnSync('npm', ['run', '--silent', 'build'], { cwd: root, encoding: 'utf8', shell: npmNeedsShell })
