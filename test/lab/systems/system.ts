@@ -51,6 +51,12 @@ export function systemOf([program = '', ...args]: readonly string[], variables: 
 
 export const linux = systemOf([process.execPath])
 
+/** A repository without a remote gets a random owner. */
+function withoutRandomOwner(files: Files): Files {
+  const masked = (text: string): string => text.replace(/^owner directory-[0-9a-f]{16}$/m, 'owner directory-random')
+  return Object.fromEntries(Object.entries(files).map(([name, text]) => [name, masked(text)]))
+}
+
 /** Runs a command in two copies of a repository, and expects the same status, output and files. Returns those. */
 export async function expectSameAsLinux(
   system: System,
@@ -59,7 +65,7 @@ export async function expectSameAsLinux(
 ): Promise<Result & { readonly files: Files }> {
   const runOn = async (run: System) => {
     const root = repositoryWith(files)
-    return { ...(await run(root, words)), files: readTree(root) }
+    return { ...(await run(root, words)), files: withoutRandomOwner(readTree(root)) }
   }
   const [expected, actual] = await Promise.all([runOn(linux), runOn(system)])
   expect(actual).toEqual(expected)
