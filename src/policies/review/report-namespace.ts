@@ -289,9 +289,10 @@ function statusOf(
   // A workload that has not run yet loses nothing that works today.
   const isCutOff = (need: Need): boolean =>
     assessed.standingOf(need) === 'denied' && awaitedWorkload(assessed, need) === undefined
-  const hasOtherCut = items.some(
-    ({ kind, situation }) =>
-      kind !== 'fragile' && ['pattern-denied', 'claim-refuted', 'group-offered'].includes(situation.kind),
+  const hasOtherCut = items.some(({ kind, situation }) =>
+    situation.kind === 'pattern-unmatched'
+      ? kind === 'denied'
+      : kind !== 'fragile' && ['pattern-denied', 'claim-refuted', 'group-offered'].includes(situation.kind),
   )
   if (items.some(({ situation }) => situation.kind === 'request-denied')) return 'not-ready'
   if (unsettled.some(isCutOff) || hasOtherCut || has('open') || (failOn?.includes('unused') && has('unused')))
