@@ -33,7 +33,7 @@ test.each([91009, 91012, 91015, 91025, 91035, 110009, 110097, 120009, 120193])(
   },
 )
 
-test.each([3, 5, 9, 10, 17, 30])(
+test.each([3, 5, 9, 10, 17, 30, 9700054])(
   'the claims hold while new namespaces are closed (npm run fuzz:review -- --close-cluster %i)',
   async (seed) => {
     const failure = await simulate(closedClusterScenarioOf(seed))

@@ -27,7 +27,7 @@ export async function finishReview(session: Session, by: 'questions' | 'items'):
       )
         return
       if (refusal !== undefined) throw new Violation('suggestions-refused', refusal)
-    } else if (followSinceHint(session)) await session.refresh()
+    } else if (followSinceHint(session) || (await allowAtBothEnds(session))) await session.refresh()
     else throw new Violation('no-way-forward', `${session.review.status}\n${left}`)
     checkClaims(session)
   }
@@ -42,6 +42,19 @@ function followSinceHint(session: Session): boolean {
   if (since === undefined || since === session.since) return false
   session.since = since
   return true
+}
+
+/** Runs the commands that the review prints for a line which a namespace that was closed later lacks. Returns whether there were any. */
+async function allowAtBothEnds(session: Session): Promise<boolean> {
+  const printed = session.review.items
+    .flatMap(({ evidence }) => evidence)
+    .map((line) => /^Fix: allow it at both ends with portolan policy allow (\S+) (\S+)$/.exec(line.replaceAll("'", '')))
+    .filter((match) => match !== null)
+  for (const [, client, server] of printed) {
+    const { code, err } = await session.run('policy', 'allow', client, server, './policies')
+    if (code === 2) throw new Violation('suggestions-refused', err)
+  }
+  return printed.length > 0
 }
 
 /** Deletes the lines of the guarantees that do not hold, or that stand in the way of an item. Returns whether there were any. */

@@ -31,6 +31,7 @@ export type Item = {
   readonly title: string
   readonly takenBy: string | null
   readonly facts: readonly object[]
+  readonly evidence: readonly string[]
   readonly choices: readonly Choice[]
   readonly connections: readonly ReviewConnection[]
 }

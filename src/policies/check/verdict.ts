@@ -317,3 +317,9 @@ export function namespacesOfConflict(conflict: LineConflict): readonly string[] 
 export function typedConnectionOf({ client, server, ports }: Pattern): TypedConnection {
   return [printEnd(client), ports === undefined ? printEnd(server) : `${printEnd(server)}:${printPorts(ports)}`]
 }
+
+/** True if a line in the files of the end that denies the connection would allow it. */
+export function lacksOwnRule(conflict: LineConflict): conflict is EndDenies {
+  if (conflict.kind !== 'end-denies') return false
+  return conflict.deniedBy === undefined && !conflict.isElsewhere && !conflict.isClosedByDefault
+}

@@ -18,7 +18,7 @@ import type {
   WayFails,
   WrongEnd,
 } from '#policies/check/verdict'
-import { needsCompiling } from '#policies/check/verdict'
+import { lacksOwnRule, needsCompiling } from '#policies/check/verdict'
 import type { FilesConflict } from '#policies/items/codes/files-conflict'
 import type { FilesUnchecked } from '#policies/items/codes/files-unchecked'
 import { decisionsFile } from '#policies/store/decisions'
@@ -40,7 +40,13 @@ export function wordFilesConflict({ conflicts }: FilesConflict): CodeWords {
       : [],
   )
   const repairs = [...(isUncompiled || renamings.length > 0 ? [compiling] : []), ...exempting, ...allowing.slice(0, 4)]
-  return { facts: [...causes, ...repairs] }
+  const completing = conflicts
+    .filter(lacksOwnRule)
+    .flatMap(({ connection: [client, server] }) => [
+      fix(shellCommand`allow it at both ends with portolan policy allow ${client} ${server}`),
+      fix(shellCommand`or block it at both with portolan policy block ${client} ${server}`),
+    ])
+  return { facts: [...causes, ...repairs, ...completing.slice(0, 4)] }
 }
 
 export function wordFilesUnchecked({ doubts }: FilesUnchecked): CodeWords {

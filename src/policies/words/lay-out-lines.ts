@@ -4,6 +4,7 @@ import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { accessFile } from '#policies/access/access-line'
 import type { LineConflict, LineLeftOpen, LookupFails, TypedConnection, WrongEnd } from '#policies/check/verdict'
+import { lacksOwnRule } from '#policies/check/verdict'
 import { withPlainArrows } from '#policies/patterns/typed-text'
 import type { LinesReport, LineWarning } from '#policies/source/lines-report'
 import type { LinesSetting } from '#policies/source/lines-setting'
@@ -206,7 +207,7 @@ function layOutConflict(conflict: LineConflict, layout: LinesLayout): readonly B
     return [...cause, { kind: 'commands', label: 'Fix', intro, commands: [commandOf('remove', conflict.admitted)] }]
   }
   if ('connection' in action) return cause
-  if (conflict.kind === 'end-denies' && conflict.deniedBy === undefined && !conflict.isElsewhere)
+  if (lacksOwnRule(conflict))
     return [...cause, fix('Allow it at both ends:', 'allow'), fix('Or block it at both:', 'block', '')]
   return conflict.kind === 'guarantee' && conflict.policy === undefined
     ? [...cause, fix('Delete the line, or block the connection:', 'block')]
