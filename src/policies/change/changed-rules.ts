@@ -70,8 +70,11 @@ function rulesBeyond(policy: CompiledPolicy, comparison: Comparison): readonly C
   const subject = wordOfPeer(workloads, policy.subject)
   const covering = others.filter((other) => other.direction === policy.direction && selectsAllOf(other, policy))
   const known = covering.filter(({ tier }) => tier === policy.tier).flatMap(partsOf)
+  // A shared server has thousands of parts, nearly all unchanged. Only the others are compared with each known one.
+  const knownTexts = new Set(known.map(textOf))
   const parts = partsOf(policy).filter(
-    (part) => !known.some((other) => coversPart(other, part)) && !isInOthers(part.written),
+    (part) =>
+      !knownTexts.has(textOf(part)) && !known.some((other) => coversPart(other, part)) && !isInOthers(part.written),
   )
   const grants = [...groupBy(parts, ({ rule, peer }) => `${rule.path} ${wordOfPeer(workloads, peer)}`).values()].map(
     (same) => {
@@ -123,9 +126,7 @@ function coversPart(outer: RuleWithPeer, inner: RuleWithPeer): boolean {
   if (outer.rule.action !== inner.rule.action) return false
   const [wide, narrow] = [ciliumSelectorOf(outer), ciliumSelectorOf(inner)]
   const isWider = wide !== undefined && narrow !== undefined && coversSelector(wide, narrow)
-  return (
-    coversRule(isWider ? { ...outer.rule, peers: 'any' } : outer.rule, inner.rule) || textOf(outer) === textOf(inner)
-  )
+  return coversRule(isWider ? { ...outer.rule, peers: 'any' } : outer.rule, inner.rule)
 }
 
 function ciliumSelectorOf({ peer }: RuleWithPeer): LabelSelector | undefined {
@@ -137,12 +138,12 @@ function ciliumSelectorOf({ peer }: RuleWithPeer): LabelSelector | undefined {
   }
 }
 
-function textOf({ peer, rule: { ports, notPorts = [], subjects = [], condition } }: RuleWithPeer): string {
+function textOf({ peer, rule: { action, ports, notPorts = [], subjects = [], condition } }: RuleWithPeer): string {
   const limits = [
     ports === 'any' ? ports : portsTitle(ports),
     portsTitle(notPorts),
     subjects.map(textOfPeer),
     condition,
   ]
-  return JSON.stringify([peer && textOfPeer(peer), ...limits])
+  return JSON.stringify([action, peer && textOfPeer(peer), ...limits])
 }
