@@ -26,6 +26,11 @@ export function join(...parts: readonly string[]): string {
   return withSlashes(native.join(...parts))
 }
 
+/** Returns what the path of each file in a directory starts with. That is empty for the current directory. */
+export function pathPrefixOf(directory: string): string {
+  return join(directory, 'x').slice(0, -1)
+}
+
 export function resolve(...parts: readonly string[]): string {
   const [only = '', second] = parts
   if (native.sep !== '/' || second !== undefined || !isNormal(only)) return withSlashes(native.resolve(...parts))

@@ -116,8 +116,8 @@ async function runOnCluster(
     io.onStep?.('reading the files')
     const opened = await openLines(directory, reading, action)
     const { store, workspace } = opened
-    if (!('connection' in action) && !action.kind.startsWith('close') && !mayBeEmpty)
-      rejectEmptyDirectory(workspace, directory)
+    const closes = action.kind === 'close' || action.kind === 'close-cluster'
+    if (!('connection' in action) && !closes && !mayBeEmpty) rejectEmptyDirectory(workspace, directory)
     io.onStep?.('compiling and checking the lines')
     const places = { directory, hasManifests: showsWorkloads(store.repository), ends, onUid, ...store.reading }
     const outcome = await withObjects(io, places, flags, (objects) => {

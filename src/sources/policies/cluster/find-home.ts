@@ -4,7 +4,7 @@ import { directoryNamesOf, portableNameOf } from '#base/portable-name'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { isGenerated, selectsAllPods } from '#policies/files/policy-manifest'
 import type { Home } from '#policies/files/rendering'
-import { dirname, join, relative, resolve } from '#system/paths'
+import { dirname, join, pathPrefixOf, relative, resolve } from '#system/paths'
 import { isDirectory } from '../../optional-files'
 import { pathIn } from '../../path-spelling'
 import { isWithin } from '../../repository/boundary'
@@ -29,7 +29,7 @@ type HomeContents = {
 export function findHome(repository: GroupedRepository, contents: HomeContents, scope: NamespaceScope): NamespaceHome {
   const { pieces } = contents
   const folder = chooseFolder(repository, contents, scope)
-  const directory = join(folder, 'x').slice(0, -1)
+  const directory = pathPrefixOf(folder)
   const listing = listingSlotsOf(repository, pieces, folder).filter(({ slot }) => mayList(repository, slot, scope))
   const [first] = listing
   if (first !== undefined) {
@@ -42,7 +42,7 @@ export function findHome(repository: GroupedRepository, contents: HomeContents, 
   const own = ownPiecesOf(repository).find(({ entry }) => isSamePath(entry, folder)) ?? ownPieceAt(folder)
   const takesRoot =
     deployers.length > 0 && deployers.every((piece) => takesFilesOf(repository, piece, repository.directory, scope))
-  const home = { directory, ...(takesRoot && { clusterDirectory: join(repository.directory, 'x').slice(0, -1) }) }
+  const home = { directory, ...(takesRoot && { clusterDirectory: pathPrefixOf(repository.directory) }) }
   return { folder, home, pieces: deployers.length > 0 ? deployers : [own] }
 }
 

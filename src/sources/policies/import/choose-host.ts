@@ -4,7 +4,7 @@ import { portableNameOf } from '#base/portable-name'
 import { isGenerated, namespaceOf, selectsAllPods } from '#policies/files/policy-manifest'
 import type { Home } from '#policies/files/rendering'
 import type { StayReason } from '#policies/import/found-policy'
-import { join, relative } from '#system/paths'
+import { join, pathPrefixOf, relative } from '#system/paths'
 import { isWithin } from '../../repository/boundary'
 import { entriesOfCluster } from '../cluster/cluster-entries'
 import { findSourceLimit } from '../cluster/draft-deployer'
@@ -66,7 +66,7 @@ export function chooseHost(repository: GroupedRepository, hosted: HostedNamespac
 }
 
 function homeAt(folder: string, kustomization: string | undefined, slot: Slot): Home {
-  return { directory: join(folder, 'x').slice(0, -1), kustomization, affixes: affixesOf(slot) }
+  return { directory: pathPrefixOf(folder), kustomization, affixes: affixesOf(slot) }
 }
 
 /**

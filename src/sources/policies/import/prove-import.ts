@@ -7,7 +7,7 @@ import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { contentOf, isGenerated, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
 import { listInput, type NamespaceInput } from '#policies/store/workspace'
-import { dirname, join, relative } from '#system/paths'
+import { dirname, pathPrefixOf, relative } from '#system/paths'
 import { isDirectory } from '../../optional-files'
 import { keyOfPiece } from '../lineage'
 import { type ChangedDeployer, findChangedDeployers, keyOfDeployer } from '../move/compare-deployers'
@@ -51,7 +51,7 @@ export async function proveImport(
     const after = stores[0]?.repository ?? first.repository
     const changed = findChangedDeployers({ root, pieces }, after, { policiesOf, textOf: contentOf })
     if (changed.length === 0) for (const [at, cluster] of clusters.entries()) rejectUnseen(cluster, stores[at])
-    return changed.map((one) => ({ ...one, problem: one.problem.replaceAll(`${copy}/`, join(root, 'x').slice(0, -1)) }))
+    return changed.map((one) => ({ ...one, problem: one.problem.replaceAll(`${copy}/`, pathPrefixOf(root)) }))
   })
 }
 

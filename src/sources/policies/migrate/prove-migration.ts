@@ -3,7 +3,7 @@
 import { Failure } from '#base/failure'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { contentOf, keyOfObject } from '#policies/files/policy-manifest'
-import { join } from '#system/paths'
+import { pathPrefixOf } from '#system/paths'
 import type { GroupedRepository } from '../group-pieces'
 import { findChangedDeployers } from '../move/compare-deployers'
 import { cannotMove } from '../move/draft'
@@ -18,7 +18,7 @@ export function proveMigration(
 ): Promise<void> {
   const root = clusters[0]?.root ?? '.'
   return withEditedCopy(root, edits, async (inCopy) => {
-    const spelled = (text: string): string => text.replaceAll(`${inCopy(root)}/`, join(root, 'x').slice(0, -1))
+    const spelled = (text: string): string => text.replaceAll(`${inCopy(root)}/`, pathPrefixOf(root))
     for (const before of clusters) {
       const after = await open(inCopy(before.directory), inCopy).catch((error: unknown) => {
         throw error instanceof Failure ? cannotMove(...spelled(error.message).split('\n')) : error
